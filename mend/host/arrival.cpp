@@ -56,8 +56,11 @@ Task<Result<ClusterView>> restore_metadata(Servers* servers, Address metaserver,
   Unfinished work = read_unfinished();
   work.restores = false;
   MENDFS_CO_TRY_VOID(write_whole(kUnfinishedFile, work.text(), FileRights()));
-  say_now("restore the metadata from the dataservers, as soon as all of them answer\n");
   Result<ClusterView> view = co_await look_at_cluster_or_ask(servers, own);
+  if (!view.ok() || view->is_served()) co_return view;
+  co_await ask_other_metaservers(servers, &*view, metaserver.host);
+  MENDFS_CO_TRY_VOID(check_no_other_metaserver(*view, "DISK..."));
+  say_now("restore the metadata from the dataservers, as soon as all of them answer\n");
   MENDFS_CO_TRY_VOID(co_await begin_restore_from_dataservers(servers, metaserver, own));
   if (lacks_dataservers(view)) co_return view;
   MENDFS_CO_TRY_VOID(co_await await_restore_from_dataservers(servers, metaserver));

@@ -10,6 +10,7 @@
 #include "answers/cluster_status.h"
 #include "answers/dataserver_status.h"
 #include "answers/files.h"
+#include "answers/rescue.h"
 #include "env/addresses.h"
 #include "env/future.h"
 #include "env/posix/sockets/key_lines.h"
@@ -245,6 +246,27 @@ Task<Result<ClusterView>> look_at_cluster_or_ask(Servers* servers, std::vector<A
     }
   }
   co_return view;
+}
+
+Task<void> ask_other_metaservers(Servers* servers, ClusterView* view, std::string own) {
+  std::vector<Address> others = view->metaservers();
+  for (const std::string& host : view->hosts()) others.push_back({host, kMetaserverPort});
+  std::erase_if(others, [&](const Address& other) { return other.host == own; });
+  std::vector<Task<Result<rpc::Value>>> questions;
+  for (const Address& other : others) {
+    questions.push_back(servers->glance_at(other, "meta.members"));
+    questions.push_back(servers->glance_at(other, "checkpoint.rescue_status"));
+  }
+  const std::vector<Result<rpc::Value>> told = co_await all_of(servers->loop(), std::move(questions));
+  for (std::size_t i = 0; i < others.size(); ++i) {
+    const auto group = rpc::from_answer<answers::GroupMembers>(told[2 * i]);
+    const auto rescue = rpc::from_answer<answers::RescueProgress>(told[2 * i + 1]);
+    if (rescue.ok() && (rescue->state == "fetching" || rescue->state == "restoring"))
+      view->restoring_host = others[i].host;
+    const auto member = std::ranges::find(view->members, others[i], &ClusterView::Metaserver::address);
+    if (member != view->members.end())
+      member->answers = group.ok() ? group->cluster == view->filesystem : told[2 * i].reason() == Reason::WrongKey;
+  }
 }
 
 Task<Result<ClusterView>> carry_out(Servers* servers, StepPlanner plan) {

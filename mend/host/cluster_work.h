@@ -19,6 +19,9 @@ constexpr Duration kNoticeMax = std::chrono::seconds(5);
 Task<Result<ClusterView>> look_at_cluster(Servers* servers);
 /// If no metaserver serves, this returns what the first of the dataservers `witnesses` knows that answers.
 Task<Result<ClusterView>> look_at_cluster_or_ask(Servers* servers, std::vector<Address> witnesses);
+/// For a view that is not served. Sets `restoring_host`. A member on another host than `own` then counts as one that
+/// answers if it may have the metadata: that cannot be asked without its key.
+Task<void> ask_other_metaservers(Servers* servers, ClusterView* view, std::string own);
 
 /// Says and does one step after the other, until `plan` has none. Returns how the cluster is then.
 Task<Result<ClusterView>> carry_out(Servers* servers, StepPlanner plan);

@@ -4,10 +4,11 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cinttypes>
+#include <cstdio>
 #include <memory>
 #include <utility>
 
-#include "answers/group.h"
 #include "answers/upgrade.h"
 #include "env/future.h"
 #include "env/posix/posix_world.h"
@@ -20,6 +21,8 @@
 #include "mend/host/tokens.h"
 #include "mend/setup/disk_plan.h"
 #include "protocol/common/level.h"
+#include "protocol/control/control_call.h"
+#include "protocol/control/known_ring.h"
 
 namespace mendfs::mend {
 namespace {
@@ -73,6 +76,20 @@ Task<Result<void>> check_reached(Servers* servers, Network* network, Address add
                   fmt::format("the metaserver {} cannot call this host at {}: give an address that it reaches with "
                               "--address, or open the ports {} and {} and up in the firewall",
                               servers->metaserver(), to_string(address), kMetaserverPort, address.port));
+}
+
+/// A leader that only this host does not reach must not be taken for none.
+Task<Result<void>> check_no_leader(Loop* loop, Network* network, Address witness, const ClusterView* view) {
+  protocol::KnownRingRequest request;
+  (void)std::sscanf(view->filesystem.c_str(), "%16" SCNx64 "%16" SCNx64, &request.cluster.high, &request.cluster.low);
+  MENDFS_CO_TRY(const protocol::KnownRingReply known,
+                co_await protocol::call_control<protocol::KnownRingRequest>(*network, std::move(witness), request,
+                                                                            loop->now() + kFetchMax));
+  if (!known.hears_leader) co_return Result<void>();
+  co_return Error(ErrorCode::Unavailable,
+                  fmt::format("the metaserver {} leads, but does not serve this host ({}): let this host reach it, and "
+                              "type this again",
+                              known.leader.address, view->why_not_served));
 }
 
 Task<Result<void>> check_own_name(Setup* setup) {
@@ -133,20 +150,14 @@ Result<std::string> invite(const HostPlan& plan, const std::vector<Address>& met
       end_of_token(records.back()), records.back().token.text());
 }
 
-/// Returns the filesystem that this host or its disks belong to. If it is not served, a member on another host counts
-/// as one that answers if it may have the metadata: that cannot be asked without its key.
+/// Returns the filesystem that this host or its disks belong to.
 Task<ClusterView> look_for_filesystem(Servers* servers, const HostFacts* host) {
   if (!host->known.addresses.empty()) {
     const Result<ClusterView> served = co_await look_at_cluster(servers);
     if (served.ok() && !served->filesystem.empty()) co_return *served;
   }
   ClusterView view = cluster_of_stores(*host);
-  for (ClusterView::Metaserver& member : view.members) {
-    if (member.address.host == host->name) continue;
-    const Result<rpc::Value> answer = co_await servers->glance_at(member.address, "meta.members");
-    const auto told = rpc::from_answer<answers::GroupMembers>(answer);
-    member.answers = told.ok() ? told->cluster == view.filesystem : answer.reason() == Reason::WrongKey;
-  }
+  co_await ask_other_metaservers(servers, &view, host->name);
   co_return view;
 }
 
@@ -192,15 +203,19 @@ Task<Result<Grant>> fetch_key(PosixWorld* world, Token token) {
 /// Puts the cluster into `invitation`. An election is waited for, and so is the leader's notice that this host was off.
 Task<Result<HostPlan>> look_and_plan(Servers* servers, const HostFacts* host, Address witness, Invitation* invitation,
                                      std::vector<Address> metaservers) {
-  const std::vector<Address> witnesses(1, std::move(witness));
+  std::vector<Address> witnesses;
+  witnesses.push_back(std::move(witness));
   const Time deadline = servers->loop().now() + kNoticeMax;
   ClusterView& view = invitation->cluster;
   for (;;) {
     MENDFS_CO_TRY(view, co_await look_at_cluster_or_ask(servers, witnesses));
     if (view.filesystem.empty())
       co_return Error(ErrorCode::Refused, "the filesystem is not made yet: on its first host, type mend host add");
-    // No store knows the metaserver that is to restore.
-    if (!view.is_served()) view.spares = metaservers;
+    if (!view.is_served()) {
+      // No store knows the metaserver that is to restore.
+      view.spares = metaservers;
+      co_await ask_other_metaservers(servers, &view, host->name);
+    }
     Result<HostPlan> plan = plan_join(*host, *invitation);
     const bool is_sure = host->named.empty() || (view.is_served() && plan.code() != ErrorCode::Busy);
     if (is_sure || servers->loop().now() >= deadline) co_return plan;
@@ -222,6 +237,9 @@ Task<Result<std::string>> run_join(Setup* setup) {
   MENDFS_CO_TRY(const HostPlan plan,
                 co_await look_and_plan(&servers, &host, token.server, &invitation, grant.metaservers));
   ClusterView& view = invitation.cluster;
+  if (!view.is_served() && !plan.disks.empty()) {
+    MENDFS_CO_TRY_VOID(co_await check_no_leader(&setup->world.loop(), network.get(), token.server, &view));
+  }
   if (host.disks.empty() && !plan.disks.empty()) {
     MENDFS_CO_TRY_VOID(co_await check_own_name(setup));
     if (view.is_served()) {
@@ -239,7 +257,7 @@ Task<Result<std::string>> run_join(Setup* setup) {
   if (takes_key && !host.known.addresses.empty() && plan.disks.empty())
     co_return std::string("This host has the new key. Its servers and mounts take it without a restart.\n");
   const auto member = std::ranges::find_if(view.members, &ClusterView::Metaserver::answers);
-  if (member == view.members.end()) co_return lines;
+  if (!view.is_served() || member == view.members.end()) co_return lines;
   co_return fmt::format("{}To mount: mount -t mendfs {}:/ /mnt -o allow_other\n", lines, member->address.host);
 }
 

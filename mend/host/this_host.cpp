@@ -257,13 +257,13 @@ Result<void> HostWorker::prepare(const HostPlan& plan) const {
     MENDFS_TRY_VOID(run({"systemctl", "disable", "--quiet", "--now", unit}, "a service has not stopped"));
   for (const std::string& file : plan.removed) MENDFS_TRY_VOID(run({"rm", "-f", file}, "a file was not removed"));
   for (const auto& [from, to] : plan.moved) MENDFS_TRY_VOID(run({"mv", "-T", from, to}, "a directory was not moved"));
-  if (::getpwnam(kServiceUser) != nullptr)
-    for (const std::string& store : plan.stores)
-      MENDFS_TRY_VOID(run({"chown", "-R", std::string(kServiceUser) + ":", store}, "the servers have not got a store"));
   for (const std::string& folder : plan.folders) {
     say_now(fmt::format("give {} to the servers\n", folder));
     if (!is_dry_run_) MENDFS_TRY_VOID(give_to_service(folder));
   }
+  if (::getpwnam(kServiceUser) != nullptr)
+    for (const std::string& store : plan.stores)
+      MENDFS_TRY_VOID(run({"chown", "-R", std::string(kServiceUser) + ":", store}, "the servers have not got a store"));
   for (const FileChange& change : plan.files) {
     say_now(fmt::format("write {}\n", change.path));
     if (is_dry_run_) continue;

@@ -221,6 +221,16 @@ bool hangs_on_silent_spare(const StepPlanner& plan, const ClusterView& view) {
   return !view.silent_spares.empty() && next_step(hoped) != next_step(view);
 }
 
+Result<void> check_no_other_metaserver(const ClusterView& view, const std::string& disks) {
+  const auto member = std::ranges::find_if(view.members, &ClusterView::Metaserver::answers);
+  const std::string& host = member == view.members.end() ? view.restoring_host : member->address.host;
+  if (host.empty()) return {};
+  return Error{ErrorCode::Refused,
+               fmt::format("these disks belong to a filesystem whose metaserver on {} runs: type mend token there, and "
+                           "here: mend join TOKEN {}",
+                           as_one_line(host), disks)};
+}
+
 std::vector<Step> steps_to_add(const ClusterView& view, const ComingHost& host, bool is_new) {
   std::vector<Step> steps;
   if (view.filesystem.empty()) {
@@ -288,7 +298,7 @@ std::string describe_protection(const ClusterView& view) {
   if (host_count == 1)
     gaps.emplace_back("All copies are on one host. They survive the loss of a disk, but not of the host.");
   if (view.members.size() == 1)
-    gaps.push_back(fmt::format("The names of all files are on one disk of {}, and nothing works while that is off.",
+    gaps.push_back(fmt::format("The only metaserver is on {}, and nothing works while that is off.",
                                view.members[0].address.host));
   if (view.members.size() == 2) gaps.emplace_back("There are two metaservers, and nothing works while one is off.");
   const auto learner = std::ranges::find(view.members, false, &ClusterView::Metaserver::votes);

@@ -50,6 +50,7 @@ struct ClusterView {
   bool lacks_copies = false;           // of some blocks
   /// Empty if a leader has told all this. Otherwise only the servers are known, as a store has last heard of them.
   std::string why_not_served;
+  std::string restoring_host;  // another one, whose metaserver restores from the dataservers
   // These describe the root folder.
   std::uint64_t copies = 0;
   std::uint64_t write_min = 0;
@@ -98,6 +99,9 @@ struct Step {
 using StepPlanner = std::function<Result<std::vector<Step>>(const ClusterView&)>;
 /// Returns whether the next step would be another one if the silent spares answered.
 bool hangs_on_silent_spare(const StepPlanner& plan, const ClusterView& view);
+
+/// Refuses if a metaserver on another host may have the metadata, or restores it. `disks` are for the advice.
+Result<void> check_no_other_metaserver(const ClusterView& view, const std::string& disks);
 
 /// A host whose servers run.
 struct ComingHost {

@@ -59,7 +59,8 @@ Result<void> check_stores(const HostFacts& host, const ClusterView& cluster) {
           disk.folder, disk.store->filesystem, as_one_line(to_string(disk.store->metaservers)));
     if (const auto [first, is_alone] = folders.emplace(disk.store->slot, disk.folder); !is_alone)
       return refusal(
-          "{} and {} both have a store of dataserver {}: name the one that was in use last, and keep the other",
+          "{} and {} both have a store of dataserver {}: name the one that was in use last, and keep the other. If "
+          "files cannot be read then, name the other one instead",
           first->second, disk.folder, disk.store->slot);
   }
   return {};
@@ -81,7 +82,8 @@ Result<void> check_silent(const HostFacts& host, const ClusterView& cluster) {
         return Error{
             ErrorCode::Busy,
             fmt::format("{} has a store of dataserver {}, which runs at {} with another one: leave it out, and "
-                        "keep it until mend status says that all is well",
+                        "keep it until mend status says that all is well. If files cannot be read, stop that "
+                        "dataserver, and name this disk in place of its present one",
                         disk.folder, server.slot, to_string(server.address))};
   }
   return {};
@@ -105,7 +107,8 @@ class DiskPlanner {
   std::optional<Address> address_of_store(const DiskFacts& disk) {
     if (!disk.store) return std::nullopt;
     const ClusterView::Dataserver* server = cluster_.find(disk.store->slot);
-    if (server == nullptr && !disk.store->is_renewing) plan.renewals.push_back(disk.store->renewal_file);
+    if (server == nullptr && cluster_.is_served() && !disk.store->is_renewing)
+      plan.renewals.push_back(disk.store->renewal_file);
     if (server == nullptr) return std::nullopt;
     if (server->address.host == host_.name) return server->address;
     if (host_.disks.empty()) plan.former_names.insert(server->address.host);
@@ -175,6 +178,12 @@ class DiskPlanner {
     return {};
   }
 
+  void find_replaced_names() {
+    plan.replaced_names = plan.former_names;
+    for (const ClusterView::Dataserver& server : cluster_.dataservers)
+      if (server.answers || is_missing(server)) plan.replaced_names.erase(server.address.host);
+  }
+
   Result<void> check_ports() const {
     for (const HostDisk& disk : plan.disks)
       if (host_.busy_ports.contains(disk.address.port) &&
@@ -240,6 +249,7 @@ Result<DiskPlan> plan_disks(const HostFacts& host, const ClusterView& cluster, B
   planner.place([&](const DiskFacts&) { return planner.new_address(kept_port); });
   MENDFS_TRY_VOID(planner.retire());
   MENDFS_TRY_VOID(planner.check_ports());
+  planner.find_replaced_names();
   planner.add_notes(blank);
   return std::move(planner.plan);
 }

@@ -19,10 +19,11 @@ Error refusal(fmt::format_string<Parts...> sentence, Parts&&... parts) {
 }
 
 struct DiskPlan {
-  std::vector<HostDisk> disks;         // one for each of HostFacts::named, in that order
-  std::vector<HostDisk> retired;       // were set up, and are not among them
-  std::vector<std::string> renewals;   // StoreFacts::renewal_file of those that have left, and join anew
-  std::set<std::string> former_names;  // of the host
+  std::vector<HostDisk> disks;           // one for each of HostFacts::named, in that order
+  std::vector<HostDisk> retired;         // were set up, and are not among them
+  std::vector<std::string> renewals;     // StoreFacts::renewal_file of those that have left, and join anew
+  std::set<std::string> former_names;    // of the host
+  std::set<std::string> replaced_names;  // those of them under which no other dataserver is left
   std::vector<std::string> notes;
 };
 

@@ -81,12 +81,12 @@ class Planner {
     if (host_.disks.empty()) {
       MENDFS_TRY_VOID(check_blank(host_, has_served(host_, cluster_)));
       MENDFS_TRY_VOID(take_metastore(disks.former_names));
-      plan.folders.emplace_back(kStateFolder);
       write_settings(in_quotes(to_string(metaservers)), purpose == Purpose::Join);
     }
+    if (host_.disks.empty() || !host_.busy_ports.contains(kMetaserverPort)) give_state();
     Unfinished work = Unfinished::parse(host_.file(kUnfinishedFile));
     work.restores = purpose == Purpose::Restore && !cluster_.is_served();
-    work.former_names.merge(disks.former_names);
+    work.former_names.merge(disks.replaced_names);
     write(kUnfinishedFile, work.text());
     add_disks(disks);
     add_services();
@@ -98,7 +98,10 @@ class Planner {
   /// forgotten its votes. A blank one votes only when it has all names. Without a leader it may be the only one.
   Result<void> take_metastore(const std::set<std::string>& former_names) {
     if (host_.store != host_.metastore || host_.store.empty()) return {};
-    if (cluster_.is_served() && host_.has_metadata && !host_.metastore_aside.empty()) {
+    if (cluster_.is_served() && host_.has_metadata) {
+      if (host_.metastore_aside.empty())
+        return refusal("{} has metadata from before, and the leader has newer: move its files away, and keep them",
+                       host_.metastore);
       plan.moved.emplace_back(host_.metastore, host_.metastore_aside);
       plan.folders.push_back(host_.metastore);
       plan.notes.push_back(fmt::format("Keep {} until mend status says that all is well.", host_.metastore_aside));
@@ -108,8 +111,14 @@ class Planner {
       if (host_.has_metadata && cluster_.members.size() > 1 && former_names.contains(member.address.host))
         return refusal("the other metaservers know the one in {0} as {1}: add --address {1}", host_.metastore,
                        as_one_line(member.address.host));
-    plan.stores.push_back(host_.metastore);
     return {};
+  }
+
+  void give_state() {
+    plan.folders.emplace_back(kStateFolder);
+    if (host_.store.empty()) return;
+    if (!host_.has_servers) plan.stores.emplace_back(kStateFolder);
+    if (host_.store == host_.metastore) plan.stores.push_back(host_.metastore);
   }
 
   void write_settings(const std::string& metaservers, bool joins) {
@@ -140,7 +149,7 @@ class Planner {
     for (std::size_t i = 0; i < plan.disks.size(); ++i) {
       const DiskFacts& disk = host_.named[i];
       const bool is_exchanged = disk.state == DiskFacts::State::Empty && disk.device != host_.system_device;
-      if (is_new(plan.disks[i]) || (is_exchanged && !is_running(plan.disks[i])))
+      if (is_new(plan.disks[i]) || ((is_exchanged || disk.store) && !is_running(plan.disks[i])))
         (disk.state == DiskFacts::State::HasStore ? plan.stores : plan.folders).push_back(disk.folder);
     }
     for (const std::string& path : disks.renewals) plan.files.push_back({path, ""});
@@ -216,12 +225,8 @@ Result<void> check_metadata(const HostFacts& host, const ClusterView& cluster, b
     return refusal(
         "none of these disks has a store to restore from: mount the disks that this host had, and name them");
   if (cluster.is_served()) return {};
-  for (const ClusterView::Metaserver& member : cluster.members)
-    if (member.answers && (restores || host.disks.empty()))
-      return refusal(
-          "these disks belong to a filesystem whose metaserver on {0} runs: type mend token there, and here: mend join "
-          "TOKEN {1}",
-          as_one_line(member.address.host), fmt::join(folders, " "));
+  if (restores || host.disks.empty())
+    MENDFS_TRY_VOID(check_no_other_metaserver(cluster, fmt::format("{}", fmt::join(folders, " "))));
   if (restores && host.has_metadata)
     return refusal(
         "{} still has the metadata: leave --restore out. If it is damaged, stop the metaserver, move that "
@@ -276,6 +281,16 @@ Result<HostPlan> plan_join(const HostFacts& host, const Invitation& invitation) 
         kSettingsFolder);
   if (!cluster.is_served() && !host.named.empty() && !has_served(host, cluster))
     return Error{ErrorCode::Unavailable, cluster.why_not_served};
+  // The old group would come back beside the new one.
+  if (host.has_metadata && !cluster.restoring_host.empty())
+    return refusal(
+        "{0} restores the metadata, but this host still has it, in {1}. To keep that, end the restore on {0}: delete "
+        "the file "
+        "rescue in its metaserver's directory, and restart that metaserver. Then {2}. To restore all the same, stop "
+        "the "
+        "metaserver here, and move its directory away",
+        as_one_line(cluster.restoring_host), host.metastore,
+        host.disks.empty() ? "type this again" : "let that host join with a token from here");
   Planner planner(host, cluster);
   MENDFS_TRY_VOID(add_key(planner, host, invitation));
   cli::KnownMetaservers known{cluster.filesystem, host.known.addresses};

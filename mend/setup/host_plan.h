@@ -38,8 +38,8 @@ struct HostPlan {
   std::vector<std::string> stopped;  // services, which are disabled too
   std::vector<std::string> removed;  // files
   std::vector<std::pair<std::string, std::string>> moved;
-  std::vector<std::string> stores;   // are given to kServiceUser with all their files: a new system has other user IDs
   std::vector<std::string> folders;  // are made if missing, and given to kServiceUser
+  std::vector<std::string> stores;   // are given to kServiceUser with all their files: a new system has other user IDs
   std::vector<FileChange> files;
   std::vector<Service> servers;
   std::vector<HostDisk> disks;     // all of this host, which the filesystem is to have; none: it is not asked

@@ -10,6 +10,7 @@ from processes import eventually
 
 ROOT = PACKAGING.parent
 RUNBOOK = ROOT / "docs/operating/runbook.md"
+AS_NOBODY = "setpriv --reuid 65534 --regid 65534 --clear-groups"
 # How the error for a wrong command line ends.
 USAGE = re.compile(r"--help\)$", re.M)
 
@@ -52,7 +53,7 @@ class Package(InstalledScenario):
         units = set(re.findall(r"(mendfs-[\w@]+)\.log", h1.type(f"mend init --dry-run {DISKS}")))
         shown, quoted = commands_in(RUNBOOK)
         quoted += commands_in(PACKAGING / "monitoring/alerts.yml")[1]
-        self.assertRegex(h1.attempt("mend status --wrong").stderr, USAGE)
+        self.assertRegex(h1.attempt(f"{AS_NOBODY} mend status --wrong").stderr, USAGE)
         commands = {line for line in shown + quoted if line.startswith(("mend ", "systemctl ", "journalctl "))}
         self.assertGreater(len(commands), 40)
         for command in sorted(commands):
@@ -60,7 +61,7 @@ class Package(InstalledScenario):
                 if command.startswith("mend "):
                     # A sentence may just name a command.
                     is_name = command not in shown and re.fullmatch(r"mend( [a-z]+)+", command)
-                    done = h1.attempt(f"setpriv --reuid 65534 --regid 65534 --clear-groups {command}")
+                    done = h1.attempt(f"{AS_NOBODY} {command}")
                     if not (is_name and re.match(r"mend: \S+ is required", done.stderr)):
                         self.assertNotRegex(done.stderr, USAGE)
                 for word in shlex.split(command):
@@ -95,7 +96,7 @@ class Package(InstalledScenario):
         h1.type("mount -t mendfs h1:/ /media/mnt")
         self.assertEqual(h1.attempt("sh -s upgrade", prerm).stderr, "")
         self.assertRegex(h1.attempt("sh -s remove", prerm).stderr, "(?s)mounts wait.*/media/mnt")
-        self.assertIn('mend init "/media/a" "/media/b"', h1.attempt("sh -s purge", postrm).stderr)
+        self.assertIn("mend init '/media/a' '/media/b'", h1.attempt("sh -s purge", postrm).stderr)
 
 
 if __name__ == "__main__":

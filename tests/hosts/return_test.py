@@ -69,7 +69,9 @@ class Return(InstalledScenario):
         self.until_well(h1)
         h2.reinstall()
         h1.type("mend host remove h2")
-        h2.switch_on()
+        h2.switch_on(first="nft add rule inet cuts input tcp sport 1111 drop")
+        self.refused(h2, f"mend join {token} /media/a", "h1:1111 leads, but does not serve this host")
+        h2.host.hear_all()
         self.assertIn("add the dataserver h2:2222", h2.set_up(f"mend join {token} /media/a"))
 
         h2.type("mend server drain h2:2222 --wait")
@@ -86,6 +88,16 @@ class Return(InstalledScenario):
         h1.switch_on(first="mkdir /media/c/a /media/c/b")
         self.refused(h1, "mend init /media/c/a /media/c/b", "name the disks that they had")
         h1.set_up(f"mend init /media/b /media/a --address {h1.host.address}")
+        self.check_files(h1)
+
+    def test_the_only_host_comes_back_with_an_export(self):
+        [h1] = self.machines("h1")
+        self.filesystem_on(h1)
+        h1.type("mend checkpoint export /media/c/metadata.export")
+        h1.reinstall()
+        h1.switch_on(first="mkdir -p /var/lib/mendfs/metastore/checkpoints && cd /var/lib/mendfs/metastore && "
+                           "cp /media/c/metadata.export checkpoints && echo metadata.export > restore")
+        h1.set_up(f"mend init {DISKS}")
         self.check_files(h1)
 
     def test_the_host_of_the_only_metaserver_is_purged(self):
@@ -146,6 +158,7 @@ class Return(InstalledScenario):
         token = self.begin_restore(h2, "/media/a", "h1, h3")
         self.refused(h3, "mend init --restore /media/a", "on h2 runs")
         h3.set_up(f"mend join {token} /media/a", adds=False)
+        self.refused(h3, "mend init --restore /media/a", "on h2 runs")
         h1.set_up(f"mend join {token} {DISKS}")
         self.assertEqual(self.metaservers(h3), ["h1:1111", "h2:1111", "h3:1111"])
         self.check_files(h3)

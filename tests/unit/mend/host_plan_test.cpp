@@ -170,6 +170,8 @@ TEST_CASE_METHOD(Reinstalled, "no store gets a twin or another filesystem", "[me
 TEST_CASE_METHOD(Reinstalled, "old metadata is put aside only beside a leader", "[mend]") {
   keep_metadata();
   CHECK(join().value().moved.size() == 1);
+  host.metastore_aside.clear();
+  CHECK_THAT(join().error().message, Contains("move its files away"));
   cluster.why_not_served = "no leader";
   CHECK(join().value().moved.empty());
   host.name = "new";
@@ -207,6 +209,42 @@ TEST_CASE_METHOD(Reinstalled, "only a store that has left is renewed", "[mend]")
   CHECK_FALSE(after(host, join().value()).files.contains("/renew"));
   cluster.dataservers.pop_back();
   CHECK(after(host, join().value()).files.contains("/renew"));
+  cluster.why_not_served = "no leader";
+  CHECK_FALSE(after(host, join().value()).files.contains("/renew"));
+}
+
+TEST_CASE_METHOD(Reinstalled, "neither a second restore nor the old group starts beside a restore", "[mend]") {
+  cluster = cluster_of_stores(host);
+  cluster.restoring_host = "h1";
+  CHECK_THAT(plan_init(host, key_of('f'), cluster, true).error().message, Contains("on h1 runs"));
+  CHECK(join().ok());
+  keep_metadata();
+  CHECK_THAT(join().error().message, Contains("end the restore on h1"));
+  host.named.clear();
+  CHECK_THAT(join().error().message, Contains("end the restore on h1"));
+}
+
+TEST_CASE_METHOD(Reinstalled, "stores are given to the servers also if the settings were put back", "[mend]") {
+  host = after(host, join().value());
+  host.busy_ports.clear();
+  keep_metadata();
+  CHECK(join().value().stores == Texts{kStateFolder, "/meta", "/a", "/b"});
+}
+
+TEST_CASE_METHOD(Reinstalled, "one disk of a host does not take its metaserver along", "[mend]") {
+  host.name = "new";
+  host.named.pop_back();
+  CHECK(after(host, join().value()).file(kUnfinishedFile).empty());
+}
+
+TEST_CASE_METHOD(Reinstalled, "an old disk that turns up can have its place back", "[mend]") {
+  host = after(host, join().value());
+  host.with_store = {"/a", "/b"};
+  host.named[1].folder = "/old";
+  cluster.dataservers[1].answers = true;
+  CHECK_THAT(join().error().message, Contains("stop that dataserver"));
+  cluster.dataservers[1].answers = false;
+  CHECK(places() == Texts{"h2:2222/old", "h2:2223/a"});
 }
 
 TEST_CASE("join replaces a key that is not in use, and keeps it", "[mend]") {
