@@ -64,6 +64,7 @@ Result<void> work_for(const fuse::Link& keeper) {
   options.log_level = setup.log_level;
   options.log_file = setup.log_file;
   options.key_file = setup.key_file;
+  options.pid = ::getppid();
   options.look_for = kLookFor;
   options.thread_count = plan.options.thread_count;
   MENDFS_TRY(const std::unique_ptr<PosixWorld> world, PosixWorld::make(options));

@@ -36,7 +36,7 @@ Result<std::unique_ptr<PosixWorld>> PosixWorld::make(const WorldOptions& options
   if (key) {
     access.tls = world->tls_ = std::make_shared<TlsContext>(std::move(*key));
     KeyKeeper::Options keeping{options.key_file.empty() ? kKeyFile : options.key_file, options.directory,
-                               options.takes_tokens};
+                               options.takes_tokens, options.pid};
     access.keeper = std::make_shared<KeyKeeper>(*world->loop_, *world->log_, world->tls_, std::move(keeping));
   }
   world->network_ = std::make_unique<PosixNetwork>(*world->loop_, *world->log_, std::move(access));

@@ -29,6 +29,7 @@ struct WorldOptions {
   int thread_count = 0;                  // of threads(); 0: as the cores allow
   std::string directory;         // where `disk` keeps its files, made if missing; empty: the program keeps nothing
   bool may_sync_on_loop = true;  // SyncPace
+  int pid = 0;                   // as in the name of its session, which a key rotation compares; 0: its own
 };
 
 class PosixWorld {

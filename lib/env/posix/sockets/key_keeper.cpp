@@ -35,7 +35,7 @@ std::string stamp_of(const std::string& file) {
 
 KeyKeeper::KeyKeeper(Loop& loop, Logger& log, std::shared_ptr<TlsContext> tls, Options options)
     : loop_(loop), log_(log), tls_(std::move(tls)), options_(std::move(options)) {
-  own_.process = fmt::format("{}:{}", as_one_line(host_name()), ::getpid());
+  own_.process = fmt::format("{}:{}", as_one_line(host_name()), options_.pid != 0 ? options_.pid : ::getpid());
   std::istringstream(recall(kOnlyKeyFile)) >> only_key_;
   std::istringstream lines(recall(kUsesFile));
   for (std::string line; std::getline(lines, line);)

@@ -28,6 +28,7 @@ class KeyKeeper {
     std::string file;       // from which `tls` has its key
     std::string directory;  // empty: the process keeps nothing
     bool takes_tokens = false;
+    int pid = 0;  // WorldOptions::pid
   };
   KeyKeeper(Loop& loop, Logger& log, std::shared_ptr<TlsContext> tls, Options options);
   ~KeyKeeper();
