@@ -128,6 +128,9 @@ class Return(InstalledScenario):
         self.assertIn("/media/c takes the place of dataserver 1", h1.set_up("mend init --restore /media/c /media/a"))
         self.check_files(h1)
         self.assertNotIn("write /etc", h1.type("mend init --restore /media/c /media/a"))
+        h1.type("echo restore = true > /etc/mendfs/unfinished")  # as a command leaves it that was interrupted
+        self.assertNotIn("restore", h1.type("mend host add"))
+        self.assertFalse(h1.path("/etc/mendfs/unfinished").exists())
 
     def begin_restore(self, machine, disks, awaited):
         token = token_in(machine.set_up(f"mend init --restore {disks}", adds=False))
