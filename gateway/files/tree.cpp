@@ -53,6 +53,12 @@ bool is_same_account(const Account& one, const Account& other) {
   return members(one) == members(other);
 }
 
+/// A key for some buckets may make a missing one. If it could replace one, it would shed that one's quota.
+Result<void> check_is_no_granted_bucket(const Grant& grant, const Path& path) {
+  if (std::find(grant.within.begin(), grant.within.end(), path) == grant.within.end()) return {};
+  return Error{ErrorCode::AccessDenied, "this key cannot delete, rename or replace its buckets"};
+}
+
 Result<void> check_is_file(const protocol::Attributes& inode) {
   if (S_ISREG(inode.mode)) return {};
   if (S_ISDIR(inode.mode)) return Error{ErrorCode::IsDirectory, "this is a folder"};
@@ -172,6 +178,7 @@ Task<Result<protocol::Attributes>> Tree::find_open_directory(Path path) {
 Task<Result<Tree::Place>> Tree::find_changeable(Path path) {
   if (path.empty()) co_return Error{ErrorCode::NotPermitted, "the root folder stays as it is"};
   MENDFS_CO_TRY_VOID(grant().check_covers(path));
+  MENDFS_CO_TRY_VOID(check_is_no_granted_bucket(grant(), path));
   Place place;
   place.name = std::move(path.back());
   path.pop_back();
@@ -199,6 +206,11 @@ Task<Result<Tree::Place>> Tree::place_for_file(Path path) {
 Task<Result<protocol::Attributes>> Tree::make_directory(Path path, Condition condition) {
   MENDFS_CO_TRY_VOID(check_new_depth(path.size()));
   MENDFS_CO_TRY_VOID(check_new_name(path));
+  if (!check_is_no_granted_bucket(grant(), path)) {
+    MENDFS_CO_TRY(const protocol::Attributes home, co_await find_open_directory(Path()));
+    MENDFS_CO_TRY_VOID(condition.check(std::nullopt));
+    co_return co_await make_directory_in(home.inode, path.front());
+  }
   MENDFS_CO_TRY(const Place place, co_await find_changeable(std::move(path)));
   if (place.now) co_return Error{ErrorCode::Exists, "the name is taken"};
   MENDFS_CO_TRY_VOID(condition.check(std::nullopt));

@@ -130,9 +130,7 @@ void add_share(CLI::App& app, Choice& choice) {
       ->needs(path);
   group.add_flag("--public", options->is_public, "No link: S3 serves this bucket, or this part of one, without a key")
       ->needs(path);
-  group
-      .add_option("--user", options->user,
-                  "With whose rights it is read (default: its owner's; with --public, those of the bucket's user)")
+  group.add_option("--user", options->user, "With whose rights it is read (default: its owner's)")
       ->type_name("NAME")
       ->needs(path);
   group.add_flag("--json", options->as_json, "Print JSON");

@@ -4,8 +4,6 @@
 #include <sys/stat.h>
 
 #include <algorithm>
-#include <optional>
-#include <utility>
 
 #include "base/text.h"
 #include "protocol/meta/mode.h"
@@ -34,19 +32,14 @@ std::uint32_t bucket_depth(const protocol::UserRecord& user, const protocol::Sha
   return protocol::names_a_bucket(folder[home.size()]) ? static_cast<std::uint32_t>(home.size() + 1) : 0;
 }
 
-/// Homes can lie in one another. The innermost one counts, and among its users the owner of the path.
+/// Homes can lie in one another. The innermost one counts.
 Result<void> put_in_bucket(protocol::ShareRecord& share, const std::vector<protocol::UserRecord>& users) {
-  const auto rank = [&](const protocol::UserRecord& user) {
-    return std::pair(bucket_depth(user, share), user.uid == share.uid);
-  };
-  const auto best = std::max_element(users.begin(), users.end(), [&](auto& a, auto& b) { return rank(a) < rank(b); });
-  if (best == users.end() || bucket_depth(*best, share) == 0)
+  for (const protocol::UserRecord& user : users)
+    share.anchor_depth = std::max(share.anchor_depth, bucket_depth(user, share));
+  if (share.anchor_depth == 0)
     return Error{ErrorCode::InvalidArgument,
                  "only a bucket or a part of one can be public, and a bucket is a folder in a user's home. For other "
                  "paths, make a link with --for forever"};
-  share.anchor_depth = bucket_depth(*best, share);
-  share.uid = best->uid;
-  share.groups = best->groups;
   return {};
 }
 

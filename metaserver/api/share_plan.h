@@ -12,7 +12,7 @@ struct ShareWish {
   std::string path;
   std::string token;
   bool is_public = false;
-  std::string user;  // empty: the owner of the path, or the user in whose bucket it lies
+  std::string user;  // empty: the owner of the path
 };
 
 /// Returns the record without its times. Refuses what nobody could read.

@@ -1,5 +1,8 @@
 #include "gateway/s3/service/cors_calls.h"
 
+#include <sys/stat.h>
+
+#include <set>
 #include <utility>
 
 #include "base/release.h"
@@ -14,9 +17,8 @@ constexpr const char* kCorsName = "user.mendfs.cors";
 /// Anybody can send a preflight, so it must stay cheap.
 constexpr std::size_t kSearchedUsersMax = 200;
 
-Task<Result<CorsRules>> read_cors(Tree& tree, std::string name) {
-  MENDFS_CO_TRY(const protocol::Attributes bucket, co_await find_bucket(tree, std::move(name)));
-  const Result<std::string> xml = co_await tree.in_time(tree.filesystem().get_xattr(bucket.inode, kCorsName));
+Task<Result<CorsRules>> read_cors(Tree& tree, InodeNumber bucket) {
+  const Result<std::string> xml = co_await tree.in_time(tree.filesystem().get_xattr(bucket, kCorsName));
   if (xml.code() == ErrorCode::NoAttribute) co_return fault(kNoSuchCorsConfiguration, "the bucket has no CORS rules");
   if (!xml) co_return xml.error();
   co_return parse_cors(*xml);
@@ -53,6 +55,9 @@ Task<Result<std::vector<Account>>> bucket_users(const Head* head, Accounts& acco
 Task<Result<InodeNumber>> changeable_bucket(Call& call) {
   MENDFS_CO_TRY(const protocol::Attributes bucket, co_await find_bucket(call.tree, call.head.bucket));
   MENDFS_CO_TRY_VOID(co_await call.tree.check(bucket, kMayWrite));
+  // As in xattr(7).
+  if ((bucket.mode & S_ISVTX) != 0 && bucket.uid != call.account.user.uid)
+    co_return fault(kAccessDenied, "only the owner of a sticky bucket may change its CORS rules");
   co_return bucket.inode;
 }
 
@@ -63,10 +68,14 @@ Task<Result<bool>> apply_cors(Exchange& exchange, const Head* head, Tree& tree, 
   exchange.add_to_answer({"Vary", "Origin"});
   if (!head->field("origin")) co_return false;
   MENDFS_CO_TRY(const std::vector<Account> users, co_await bucket_users(head, accounts));
+  std::set<InodeNumber> tried;
   for (const Account& user : users) {
     if (users.size() > 1) co_await turn_for_long(tree.loop());
     Tree home(tree, user);
-    const Result<CorsRules> rules = co_await read_cors(home, head->bucket);
+    const Result<protocol::Attributes> bucket = co_await find_bucket(home, head->bucket);
+    if (bucket.code() == ErrorCode::Unavailable) co_return bucket.error();
+    if (!bucket || !tried.insert(bucket->inode).second) continue;
+    const Result<CorsRules> rules = co_await read_cors(home, bucket->inode);
     if (rules.code() == ErrorCode::Unavailable) co_return rules.error();
     if (!rules) continue;
     const std::vector<Field> fields = cors_fields(*rules, *head);
@@ -85,7 +94,8 @@ Result<Reply> preflight_reply(const Head& head, bool is_allowed) {
 }
 
 Outcome answer_get_cors(Call& call) {
-  MENDFS_CO_TRY(const CorsRules rules, co_await read_cors(call.tree, call.head.bucket));
+  MENDFS_CO_TRY(const protocol::Attributes bucket, co_await find_bucket(call.tree, call.head.bucket));
+  MENDFS_CO_TRY(const CorsRules rules, co_await read_cors(call.tree, bucket.inode));
   co_return cors_document(rules);
 }
 

@@ -41,12 +41,16 @@ class KeyWalk {
       if (!named) co_return std::optional<Candidate>();
       path = std::move(named->path);
     }
+    Path whole = path;
     std::string name = std::move(path.back());
     path.pop_back();
     const Result<protocol::Attributes> above = co_await tree_.find(std::move(path));
     if (above ? !S_ISDIR(above->mode) : has_vanished(above.code())) co_return std::optional<Candidate>();
     if (!above) co_return above.error();
-    MENDFS_CO_TRY_VOID(co_await tree_.check(*above, kMaySearch));
+    // The tree knows whose modes count on the way there.
+    const Result<protocol::Attributes> reached = co_await tree_.find(std::move(whole));
+    if (!reached && !has_vanished(reached.code())) co_return reached.error();
+    if (!reached) co_return std::optional<Candidate>();
     co_return co_await enter(above->inode, std::move(name), key);
   }
 

@@ -116,8 +116,14 @@ class Grants(WithS3):
         for request in (("GET", "s3:/"), ("GET", "/fs/"), ("GET", "/fs/?limit=1"), ("PROPFIND", "/dav/", b"", {"Depth": "1"})):
             self.assertEqual(set(re.findall(rb"\b(box|other|top)\b", self.send(limited, {}, *request)[2])), {b"box"}, request)
         for request in (("LOCK", "/dav/", LOCK), ("DELETE", "/api/trash/"), ("POST", "/api/trash/?all=1"),
+                        ("DELETE", "s3:/box"), ("DELETE", "/fs/box"),
                         ("GET", "/fs/box2"), ("MOVE", "/fs/box", b"", {"Destination": "/fs/box2"})):
             self.assertEqual(self.send(limited, {}, *request)[0], 403, request)
+        self.assertEqual(self.read("a"), b"new")
+        early = self.add_user("early", "--home", "/ann", "--bucket", "new")
+        requests = [("PUT", "/fs/new"), ("PUT", "s3:/new"), ("MKCOL", "/dav/new"), ("DELETE", "s3:/new"),
+                    ("DELETE", "/dav/new")]
+        self.assertEqual([self.send(early, {}, *request)[0] for request in requests], [403, 200, 405, 403, 403])
         self.assertIn(" read-only buckets box home /ann\n", self.mend("user", "list").stdout)
 
     def test_keys_of_ones_choice(self):
@@ -216,6 +222,28 @@ class Grants(WithS3):
         self.assertIn("another bucket box is public", self.mend("share", "/bob/box", "--public").stderr)
         self.mend("share", "revoke", self.mend("share", "list").stdout.split()[0])
         self.assertEqual(self.get(box + "/pub/b")[0], 403)
+
+    def test_a_common_bucket_is_not_published_or_ruled_by_one_of_its_users(self):
+        self.ask("PUT", "/box?cors", CORS)
+        for key in ("open", "private"):
+            self.store(key)
+        (self.box / "private").chmod(0o600)
+        os.chown(self.box, 0, 0)
+        self.box.chmod(0o1777)
+        url = self.share("/ann/box", "--public")
+        self.assertEqual([self.get(url + key)[0] for key in ("", "open", "private")], [200, 200, 403])
+        self.assertEqual([self.ask("PUT", "/box?cors", CORS)[0], self.ask("DELETE", "/box?cors")[0]], [403, 403])
+        self.assertEqual([self.get(url, "OPTIONS", **{"Origin": "a", "Access-Control-Request-Method": method})[0]
+                          for method in ("GET", "PUT")], [200, 403])
+
+    def test_a_link_into_a_prefix_lasts_as_long_as_its_folder(self):
+        for key in ("implied/a", "kept/a", "kept/"):
+            self.store(key)
+        for key, status in (("implied/a", 404), ("kept/a", 200)):
+            link = self.share(f"/ann/box/{key}")
+            self.s3.delete_object(Bucket="box", Key=key)
+            self.store(key)
+            self.assertEqual(self.get(link)[0], status, key)
 
     def test_a_link_expires_and_a_restore_revives_none(self):
         self.store("a")
