@@ -146,6 +146,16 @@ Task<Result<Patched>> store_patches(Tree* tree, InodeNumber inode, const std::ve
   co_return Patched::Yes;
 }
 
+/// As with utimensat(2), the right to write is not enough. But who may replace a file can give it any time with PUT.
+Task<Result<void>> check_may_set_time(Call* call, protocol::Attributes file) {
+  const User& user = call->tree.user();
+  if (user.is_root() || user.uid == file.uid) co_return Result<void>{};
+  const Result<Tree::Place> place = co_await call->tree.place_for_file(call->path);
+  if (place) co_return Result<void>{};
+  if (place.code() == ErrorCode::Unavailable) co_return place.error();
+  co_return Error{ErrorCode::AccessDenied, "only the owner sets this time, or a user who may replace the file"};
+}
+
 }  // namespace
 
 Answer answer_propfind(Call& call) {
@@ -171,6 +181,7 @@ Answer answer_proppatch(Call& call) {
   MENDFS_CO_TRY_VOID(co_await call.tree.check(found, kMayWrite));
   if (S_ISDIR(found.mode) && !may_take_name(call.tree.user(), found, found))
     co_return refusal(403, "Only its owner changes the properties of a sticky folder.");
+  if (time) MENDFS_CO_TRY_VOID(co_await check_may_set_time(&call, found));
   MENDFS_CO_TRY_VOID(co_await call.tree.check_condition(call.condition(), found));
   if (std::optional<Reply> locked = call.begin_change(call.path, Call::Part::Content)) co_return std::move(*locked);
   MENDFS_CO_TRY(const Patched outcome, co_await store_patches(&call.tree, found.inode, &patches));

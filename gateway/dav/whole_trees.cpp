@@ -14,6 +14,9 @@ namespace mendfs::gateway::dav {
 namespace {
 
 constexpr std::uint32_t kMembersPerPage = 256;
+/// A deletion follows its path again and again, to spare what is moved away meanwhile. It looks up about so many names
+/// for each step, so on longer paths it does that less often.
+constexpr std::size_t kLookupsPerStep = 32;
 
 /// A depth-first walk has yet to visit this entry.
 struct Member {
@@ -31,6 +34,7 @@ struct Member {
 /// A folder is listed once. So a deletion ends, and takes nothing that is written there much later.
 struct Doomed {
   Member member;
+  InodeNumber folder = 0;  // that it is in
   std::uint64_t cookie = 0;
   bool is_listed = false;
 };
@@ -96,6 +100,49 @@ Task<Result<void>> copy_members(Home* home, Path from, Path to, std::size_t dept
   }
 }
 
+bool is_gone(ErrorCode code) { return code == ErrorCode::NotFound || code == ErrorCode::StaleHandle; }
+
+Task<Result<InodeNumber>> folder_around(Tree* tree, Path path) {
+  path.pop_back();
+  MENDFS_CO_TRY(const protocol::Attributes folder, co_await tree->find(std::move(path)));
+  co_return folder.inode;
+}
+
+/// Works like Tree::remove(), in a folder that the user has reached already.
+Task<Result<void>> remove_member(Tree* tree, InodeNumber parent, std::string name, Tree::Removal removal) {
+  client::Filesystem& filesystem = tree->filesystem();
+  const NameLocks::Name locked(parent, name);
+  const NameLocks::Lock turn = co_await tree->locks().lock(locked);
+  MENDFS_CO_TRY(const protocol::Attributes folder, co_await tree->in_time(filesystem.get_attributes(parent)));
+  MENDFS_CO_TRY_VOID(co_await tree->check(folder, kMayWrite | kMaySearch));
+  MENDFS_CO_TRY(const protocol::Attributes member, co_await tree->in_time(filesystem.lookup(parent, name)));
+  if (!may_take_name(tree->user(), folder, member))
+    co_return Error{ErrorCode::AccessDenied, "this belongs to another user, and its folder is sticky"};
+  protocol::RemoveRequest request;
+  request.parent = parent;
+  request.directory = S_ISDIR(member.mode);
+  request.by.uid = tree->user().uid;
+  request.is_final = removal == Tree::Removal::Final || is_draft_name(name);
+  request.name = std::move(name);
+  co_return co_await tree->in_time(filesystem.remove(std::move(request)));
+}
+
+/// Adds more of the members of the folder that is last in `left`.
+Task<Result<void>> doom_next_page(Tree* tree, std::vector<Doomed>* left) {
+  client::Filesystem& filesystem = tree->filesystem();
+  Doomed& last = left->back();
+  MENDFS_CO_TRY(const protocol::Attributes folder,
+                co_await tree->in_time(filesystem.lookup(last.folder, last.member.name)));
+  MENDFS_CO_TRY_VOID(co_await tree->check(folder, kMayRead | kMaySearch));
+  MENDFS_CO_TRY(const protocol::ReadDirectoryReply page,
+                co_await tree->in_time(filesystem.read_directory(folder.inode, last.cookie, kMembersPerPage)));
+  last.is_listed = page.end || page.entries.empty();
+  if (!page.entries.empty()) last.cookie = page.entries.back().cookie;
+  const std::size_t depth = last.member.depth + 1;
+  for (const protocol::Dentry& entry : page.entries) left->push_back({{depth, entry.name}, folder.inode});
+  co_return Result<void>{};
+}
+
 /// Checks that the user may delete the names in a folder, and notes its folders.
 Task<Result<void>> check_members_removable(Tree* tree, Path path, std::size_t depth, std::vector<Member>* folders) {
   MENDFS_CO_TRY(const protocol::Attributes folder, co_await tree->find(path));
@@ -156,23 +203,32 @@ Task<Result<void>> remove_whole(Tree& tree, Path path, Condition condition, Tree
   const Result<void> at_once = co_await tree.remove(path, std::move(condition), removal);
   if (at_once.code() != ErrorCode::NotEmpty) co_return at_once;
   const std::size_t top_size = path.size() - 1;
+  MENDFS_CO_TRY(const InodeNumber around, co_await folder_around(&tree, path));
   std::vector<Doomed> left;
-  left.push_back({{0, path.back()}});
-  while (!left.empty()) {
+  left.push_back({{0, path.back()}, around});
+  for (std::size_t lookups = 0; !left.empty();) {
     left.back().member.go_there(path, top_size);
-    const Result<void> removed = co_await tree.remove(path, Condition(), removal);
-    if (removed || removed.code() == ErrorCode::NotFound) {
+    const InodeNumber folder = left.back().folder;
+    lookups += kLookupsPerStep;
+    if (lookups >= path.size()) {
+      const Result<InodeNumber> now = co_await folder_around(&tree, path);
+      if (!now && !is_gone(now.code())) co_return error_at(path, now.error());
+      if (!now || *now != folder) {
+        left.pop_back();
+        continue;
+      }
+      lookups = 0;
+    }
+    const Result<void> removed = co_await remove_member(&tree, folder, path.back(), removal);
+    if (removed || is_gone(removed.code())) {
       left.pop_back();
       continue;
     }
     if (removed.code() != ErrorCode::NotEmpty) co_return error_at(path, removed.error());
     if (left.back().is_listed)
       co_return error_at(path, Error(ErrorCode::NotEmpty, "the folder has snapshots, or somebody writes into it"));
-    const Result<protocol::ReadDirectoryReply> page = co_await tree.list(path, left.back().cookie, kMembersPerPage);
-    if (!page) co_return error_at(path, page.error());
-    left.back().is_listed = page->end || page->entries.empty();
-    if (!page->entries.empty()) left.back().cookie = page->entries.back().cookie;
-    for (const protocol::Dentry& entry : page->entries) left.push_back({{path.size() - top_size, entry.name}});
+    const Result<void> listed = co_await doom_next_page(&tree, &left);
+    if (!listed) co_return error_at(path, listed.error());
   }
   co_return Result<void>{};
 }

@@ -81,4 +81,21 @@ Task<Result<InnermostQuota>> innermost_quota(Tree& tree, Path folder) {
   }
 }
 
+Task<Result<std::vector<ByteQuota>>> inner_quotas(Tree& tree, Path folder) {
+  Tree all = tree.as_root();
+  std::vector<ByteQuota> quotas;
+  MENDFS_CO_TRY(Path path, co_await all.existing_part(std::move(folder)));
+  for (; path.size() > 1; path.pop_back()) {
+    MENDFS_CO_TRY(const protocol::FolderReply measured, co_await measure_folder(&all, path));
+    if (measured.quota_bytes != 0) quotas.push_back({path, measured.quota_bytes, measured.amount.bytes});
+  }
+  co_return quotas;
+}
+
+Task<Result<std::uint64_t>> bytes_below(Tree& tree, Path folder) {
+  Tree all = tree.as_root();
+  MENDFS_CO_TRY(const protocol::FolderReply measured, co_await measure_folder(&all, std::move(folder)));
+  co_return measured.amount.bytes;
+}
+
 }  // namespace mendfs::gateway

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "gateway/dav/whole_trees.h"
 #include "gateway/service/folder_json.h"
 #include "gateway/site/home.h"
 #include "gateway/site/replies.h"
@@ -47,6 +48,7 @@ Answer list_trash(Exchange& exchange, Home& home, Path path) {
 }
 
 Answer restore_from_trash(Exchange& exchange, Home& home, Path path) {
+  MENDFS_CO_TRY_VOID(dav::check_is_shown(path));
   const std::string all = query_value(exchange.request().query, "all").value_or("0");
   if (all != "0" && all != "1") co_return Error{ErrorCode::InvalidArgument, "\"all\" is 0 or 1"};
   const folder_op::RestoreTrash operation{.all = all == "1"};
@@ -73,6 +75,7 @@ Answer tell_versions(Exchange& exchange, Home& home, Path path) {
 }
 
 Answer restore_version(Exchange& exchange, Home& home, Path path) {
+  MENDFS_CO_TRY_VOID(dav::check_is_shown(path));
   folder_op::RestoreVersion operation;
   MENDFS_CO_TRY(operation.version, version_number_in(exchange.request()));
   operation.snapshot = query_value(exchange.request().query, "snapshot").value_or("");
@@ -99,6 +102,11 @@ Answer change_snapshot(Exchange& exchange, Home& home, Path path) {
   co_return reply_with<folder_json::Snapshot>(path, reply->snapshots.at(0));
 }
 
+Answer create_snapshot(Exchange& exchange, Home& home, Path path) {
+  MENDFS_CO_TRY_VOID(dav::check_is_shown(path));
+  co_return co_await change_snapshot<folder_op::CreateSnapshot>(exchange, home, std::move(path));
+}
+
 }  // namespace
 
 void add_folder_routes(Routes& routes, Tree& tree, Uploads& uploads) {
@@ -112,7 +120,7 @@ void add_folder_routes(Routes& routes, Tree& tree, Uploads& uploads) {
   add("GET", "/api/versions/**", &tell_versions);
   add("POST", "/api/versions/**", &restore_version);
   add("GET", "/api/snapshots/**", &list_snapshots);
-  add("POST", "/api/snapshots/**", &change_snapshot<folder_op::CreateSnapshot>);
+  add("POST", "/api/snapshots/**", &create_snapshot);
   add("DELETE", "/api/snapshots/**", &change_snapshot<folder_op::DeleteSnapshot>);
 }
 

@@ -5,6 +5,7 @@
 
 #include <utility>
 
+#include "gateway/dav/whole_trees.h"
 #include "gateway/site/home.h"
 #include "gateway/site/overwrite.h"
 #include "gateway/site/replies.h"
@@ -74,6 +75,7 @@ Answer get(Exchange& exchange, Home& home, Path path) {
 }
 
 Answer put(Exchange& exchange, Home& home, Path path) {
+  MENDFS_CO_TRY_VOID(dav::check_is_shown(path));
   if (exchange.request().find("Content-Range"))
     co_return error_reply(400, "A file is replaced as a whole: PUT takes no Content-Range.");
   const std::string address = address_of(path);
@@ -92,6 +94,7 @@ Answer remove(Exchange& exchange, Home& home, Path path) {
 }
 
 Answer make_folder(Exchange& exchange, Home& home, Path path) {
+  MENDFS_CO_TRY_VOID(dav::check_is_shown(path));
   const Request& request = exchange.request();
   if (request.body_size != 0) co_return error_reply(415, "MKCOL takes no body.");
   const std::string address = address_of(path);
@@ -112,8 +115,10 @@ Result<Path> destination_of(const Request& request) {
 }
 
 Answer move(Exchange& exchange, Home& home, Path path) {
+  MENDFS_CO_TRY_VOID(dav::check_is_shown(path));
   const Request& request = exchange.request();
   MENDFS_CO_TRY(Path to, destination_of(request));
+  MENDFS_CO_TRY_VOID(dav::check_is_shown(to));
   MENDFS_CO_TRY(const Tree::Replace replace, overwrite_of(request));
   const std::string address = address_of(to);
   const Result<bool> replaced = co_await home.tree.move(std::move(path), std::move(to), replace, condition_of(request));

@@ -1,16 +1,20 @@
 """Stores that earlier versions made open whole. They are in tests/compat, which says how they were made."""
 
+import base64
 import json
 import os
 import pathlib
 import stat
 import subprocess
 import tarfile
+from contextlib import closing
+from http.client import HTTPConnection
 
 import cluster
 from cluster import BIN, Scenario, eventually
 from everything import Histories, plain_manifest_of
 from manifest import content_of
+from processes import DEADLINE, Server
 
 KEPT = pathlib.Path(__file__).resolve().parents[1] / "compat"
 
@@ -97,6 +101,22 @@ class OldStores(Scenario):
         eventually(lambda: mend("upgrade finish --force").returncode == 0, "the upgrade is finished")
         self.assertEqual(mend("user list").stdout, before)
         self.assertEqual([mend(words).returncode for words in new], [0] * len(new))
+
+    def test_level_17_takes_no_name_that_its_gateways_would_delete(self):
+        _, system = self.unpack(KEPT / "a4535cc5.tar.xz", "stopped")
+        self.start(system)
+        add = [BIN / "mend", "user", "add", "newcomer", "--home", "/newcomer", "--json", "--metaserver", str(system.metaserver.port)]
+        keys = "{access_key}:{secret_key}".format(**json.loads(subprocess.check_output(add, timeout=DEADLINE)))
+        login = {"Authorization": "Basic " + base64.b64encode(keys.encode()).decode()}
+        port = system.ports.take()
+        gateway = Server("gateway", [BIN / "gateway", port, system.metaserver.port],
+                         system.directory / "gateway.log", system.directory, port, None)
+        self.addCleanup(gateway.kill)
+        gateway.start()
+        for name, status in ((".upload-settings-backup1", 400), (".upload-settings", 201)):
+            with closing(HTTPConnection("127.0.0.1", port, timeout=DEADLINE)) as connection:
+                connection.request("PUT", f"/fs/{name}", b"", login)
+                self.assertEqual(connection.getresponse().status, status)
 
     def unpack(self, archive, ending):
         kept = json.loads(archive.with_name(archive.name.removesuffix(".tar.xz") + ".json").read_text())

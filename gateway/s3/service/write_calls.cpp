@@ -235,6 +235,7 @@ Outcome answer_put_part(Call& call) {
   MENDFS_CO_TRY(const Upload upload, co_await call.find_upload());
   Key key = upload.key_of_part(static_cast<std::uint32_t>(number));
   NewObject wish;
+  wish.allowance = [&call, &upload] { return call.multipart.allowance_for_part(&upload); };
   const std::optional<Algorithm> algorithm = wish.record.checksum.algorithm = upload.record.checksum.algorithm;
   Result<Reply> reply = Reply();
   if (const std::optional<std::string> source = call.head.field("x-amz-copy-source")) {

@@ -115,6 +115,29 @@ Result<NewObject> object_of(const Upload& upload, const std::vector<Part>& parts
   return wish;
 }
 
+/// Returns the folder that the object is to be in.
+Path destination_of(const Upload& upload) {
+  Result<Key> key = key_of(upload.folder.front(), upload.record.key);
+  if (!key) return {};
+  if (!key->is_folder) key->path.pop_back();
+  return std::move(key->path);
+}
+
+/// The room that is left is not shared out among the uploads: one that is being joined would count twice.
+Task<Result<std::uint64_t>> bytes_held_to(Tree* tree, const ByteQuota* quota, const Upload* own,
+                                          const std::vector<Upload>* uploads) {
+  std::uint64_t with_files = quota->used;
+  std::uint64_t all_parts = 0;
+  for (const Upload& upload : *uploads) {
+    const Path destination = destination_of(upload);
+    if (std::ranges::mismatch(quota->folder, destination).in1 != quota->folder.end()) continue;
+    MENDFS_CO_TRY(const std::uint64_t bytes, co_await bytes_below(*tree, upload.folder));
+    all_parts += bytes;
+    if (upload.id == own->id) with_files += bytes;
+  }
+  co_return std::max(with_files, all_parts);
+}
+
 }  // namespace
 
 std::int64_t Upload::begun() const { return static_cast<std::int64_t>(number_of(id.substr(0, 16), 16).value_or(0)); }
@@ -278,6 +301,26 @@ Task<Result<std::vector<Part>>> Multipart::parts_of(const Upload* upload) {
     MENDFS_CO_TRY(parts.emplace_back(), std::move(answer));
   }
   co_return parts;
+}
+
+Task<Result<Allowance>> Multipart::allowance_for_part(const Upload* upload) {
+  Allowance least;
+  MENDFS_CO_TRY(const std::vector<ByteQuota> quotas, co_await inner_quotas(tree_, destination_of(*upload)));
+  if (quotas.empty()) co_return least;
+  Tree all = tree_.as_root();
+  Multipart of_all_users(all, uploads_, objects_, records_, threads_);
+  MENDFS_CO_TRY(const std::vector<Upload> uploads, co_await of_all_users.list(upload->folder.front()));
+  for (const ByteQuota& quota : quotas) {
+    MENDFS_CO_TRY(const std::uint64_t held, co_await bytes_held_to(&tree_, &quota, upload, &uploads));
+    const Error refusal(
+        ErrorCode::OverQuota,
+        fmt::format(
+            "the quota of {} has no room for this part; abort unfinished uploads, delete files, or have it raised",
+            to_string(quota.folder)));
+    if (held > quota.limit) co_return refusal;
+    if (quota.limit - held < least.bytes) least = {quota.limit - held, refusal};
+  }
+  co_return least;
 }
 
 Task<Result<Object>> Multipart::complete(Upload upload, Key key, Completion completion) {

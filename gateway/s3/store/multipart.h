@@ -49,6 +49,9 @@ class Multipart {
   Task<Result<std::vector<Upload>>> list(std::string bucket);
   /// The result is sorted by number.
   Task<Result<std::vector<Part>>> parts_of(const Upload* upload);
+  /// Quotas inside the bucket do not count parts. So the parts of one upload must fit into the room that such a quota
+  /// has left, and those of all uploads for its folder into the whole quota. Fails with OverQuota if they do not.
+  Task<Result<Allowance>> allowance_for_part(const Upload* upload);
   /// Copies the parts into the object, and then removes the upload. Quotas that have counted the parts do not refuse
   /// the copy.
   Task<Result<Object>> complete(Upload upload, Key key, Completion completion);

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "gateway/files/implied_folders.h"
+#include "gateway/files/limited_source.h"
 #include "gateway/http/date.h"
 #include "gateway/s3/wire/fault.h"
 #include "protocol/meta/snapshot_numbers.h"
@@ -87,7 +88,12 @@ Task<Result<void>> Objects::check_put(Key key) {
 Task<Result<Object>> Objects::put(Key key, Body& body, NewObject wish) {
   if (key.is_folder) co_return co_await put_folder(std::move(key), body, std::move(wish));
   MENDFS_CO_TRY_VOID(co_await pin(key, wish.condition));
-  Result<Draft> draft = co_await uploads_.receive_for(key.path, body, Condition(), Folders::Implied);
+  Allowance allowance;
+  if (wish.allowance) {
+    MENDFS_CO_TRY(allowance, co_await wish.allowance());
+  }
+  LimitedSource source(body, allowance.bytes, allowance.refusal);
+  Result<Draft> draft = co_await uploads_.receive_for(key.path, source, Condition(), Folders::Implied);
   if (!draft) co_return in_the_way(key, draft.error());
   MENDFS_CO_TRY(Body::Sums sums, co_await body.finish());
   Object object;
@@ -100,6 +106,8 @@ Task<Result<Object>> Objects::put(Key key, Body& body, NewObject wish) {
   if (!wish.parts.empty()) MENDFS_CO_TRY_VOID(co_await records_.write_parts_of(draft->inode(), std::move(wish.parts)));
   // The bytes are durable before they get the name, so a power cut leaves the old object or the new one.
   MENDFS_CO_TRY_VOID(co_await uploads_.sync(&*draft));
+  // Others may have been allowed the same bytes meanwhile.
+  if (allowance.bytes != Allowance::kAny) MENDFS_CO_TRY_VOID(co_await wish.allowance());
   MENDFS_CO_TRY(Condition pinned, co_await pin(key, wish.condition));
   const Result<Stored> stored = co_await uploads_.put(std::move(*draft), key.path, std::move(pinned));
   if (stored.code() == ErrorCode::Stale) co_return co_await why_stale(std::move(key), std::move(wish.condition));

@@ -5,6 +5,9 @@
 // stay.
 #pragma once
 
+#include <cstdint>
+#include <functional>
+#include <limits>
 #include <optional>
 #include <string>
 #include <vector>
@@ -26,10 +29,19 @@ struct Object {
   Validators validators() const;
 };
 
+/// How many more bytes may be stored, and what the sender of more is told.
+struct Allowance {
+  static constexpr std::uint64_t kAny = std::numeric_limits<std::uint64_t>::max();
+  std::uint64_t bytes = kAny;
+  Error refusal{ErrorCode::OverQuota, ""};
+};
+
 struct NewObject {
   Record record;  // ETag and checksum are those of the body, unless they are given
   std::vector<PartSummary> parts;
   Condition condition;  // with the ETags of S3
+  /// A limit beside the quotas around the file, if it is set. It fails if too much is stored already.
+  std::function<Task<Result<Allowance>>()> allowance;
 };
 
 class Objects {

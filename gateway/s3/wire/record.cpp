@@ -5,6 +5,7 @@
 
 #include "base/text.h"
 #include "gateway/s3/wire/fault.h"
+#include "protocol/meta/snapshot_numbers.h"
 
 namespace mendfs::gateway::s3 {
 namespace {
@@ -40,6 +41,14 @@ std::size_t character_count(const std::string& text) {
   return std::count_if(text.begin(), text.end(), [](char c) { return (c & 0xc0) != 0x80; });
 }
 
+/// Both texts have an inode number, a dash and a change number. A copy has the same bytes under two other numbers. The
+/// file in a snapshot has another inode number, but keeps its change number.
+bool is_rewritten(std::string_view recorded, std::string_view now) {
+  const std::string inode(take_until(now, '-'));
+  const bool is_same_inode = take_until(recorded, '-') == inode;
+  return (is_same_inode || protocol::is_in_snapshot(number_of(inode, 16).value_or(0))) && recorded != now;
+}
+
 }  // namespace
 
 std::string write_record(const Record& record) {
@@ -68,9 +77,7 @@ Record read_record(std::string_view text, const std::string& content) {
   record.content = record.etag = content;
   if (fields["content"] != content) {
     for (const char* name : kAboutTheBytes) record.metadata.erase(name);
-    // A copy, or the file in a snapshot, has another number before the dash, and its bytes are still encoded.
-    const bool is_rewritten = fields["content"].starts_with(content.substr(0, content.find('-') + 1));
-    if (is_rewritten) record.metadata.erase("content-encoding");
+    if (is_rewritten(fields["content"], content)) record.metadata.erase("content-encoding");
     return record;
   }
   if (!fields["etag"].empty()) record.etag = fields["etag"];

@@ -154,6 +154,29 @@ class WebDav(WithGateway):
         self.assertEqual([self.status(method, "a%26b.PNG/") for method in ("GET", "PROPFIND", "DELETE")], [404] * 3)
         self.assertEqual((told("displayname"), (self.home / "a&b.PNG").stat().st_mtime), ("own", 1000))
 
+    def test_the_right_to_write_sets_no_time(self):
+        bob = self.add_user("bob", "--home", "/ann", "--uid", 2345)
+        self.assertEqual((self.status("MKCOL", "hers"), self.status("PUT", "hers/a", "x")), (201, 201))
+        (self.home / "hers/a").chmod(0o666)
+        for second, (mode, user, status) in enumerate(((0o755, bob, 403), (0o1777, bob, 403), (0o555, self.ann, 207), (0o777, bob, 207))):
+            (self.home / "hers").chmod(mode)
+            self.assertEqual(self.status("PROPPATCH", "hers/a", patch(f"<lastmodified>{second}</lastmodified>"), user), status)
+            self.assertEqual((self.home / "hers/a").stat().st_mtime == second, status == 207)
+        self.assertEqual(self.status("PROPPATCH", "hers", patch("<lastmodified>1</lastmodified>"), bob), 403)
+
+    def test_a_tree_that_is_moved_past_the_limit_of_depth_can_be_deleted(self):
+        foot = "a/" * 260
+        for top in ("one", "two"):
+            self.assertEqual(self.gateway.ask("PUT", f"/fs/{top}/{foot}file", "x", login(self.ann))[0], 201)
+        self.assertEqual(self.status("MOVE", "two", Destination=f"/dav/one/{foot}two"), 201)
+        deepest = f"one/{foot}two/{foot}"
+        self.assertEqual(self.status("PUT", deepest + "new", "x"), 400)
+        for mode in (0o555, 0o333):
+            (self.home / deepest).chmod(mode)
+            self.assertEqual((self.status("DELETE", "one"), self.status("GET", deepest + "file")), (403, 200))
+        (self.home / deepest).chmod(0o755)
+        self.assertEqual((self.status("DELETE", "one"), self.names("ann")), (204, []))
+
     def test_unfinished_uploads_of_s3_do_not_show(self):
         (self.home / "box/.s3-uploads/1").mkdir(parents=True)
         self.assertEqual(self.listed("box"), ["/dav/box/"])

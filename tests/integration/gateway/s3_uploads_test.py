@@ -1,8 +1,10 @@
 """Uploads that meet other users, quotas, the end of a key or of a gateway; and what particular clients send."""
 
 import os
+import signal
 import socket
 import subprocess
+from concurrent.futures import ThreadPoolExecutor
 
 import alone
 import acls
@@ -104,13 +106,87 @@ class Uploads(WithUploads):
     def test_an_upload_in_parts_needs_its_quota_once(self):
         self.store("inner/")
         self.command("set", "/ann", "--quota", "8M")
-        self.command("set", "/ann/box/inner", "--quota", "100")
         too_large = self.in_parts(self.s3, "inner/a", bytes(101))
+        self.command("set", "/ann/box/inner", "--quota", "100")
         self.assertEqual(self.refused(self.s3.complete_multipart_upload, **too_large), "QuotaExceeded")
         parts = os.urandom(5 * MIB), os.urandom(2 * MIB)
         self.s3.complete_multipart_upload(**self.in_parts(self.s3, "new/folder/a", *parts))
         self.assertEqual(self.read("new/folder/a"), b"".join(parts))
         self.assertEqual(self.refused(self.in_parts, self.s3, "more", parts[1]), "QuotaExceeded")
+
+    def test_a_full_quota_asks_for_patience_while_parts_are_joined(self):
+        self.command("set", "/ann", "--quota", "3M")
+        upload = self.in_parts(self.s3, "a", os.urandom(2 * MIB))
+        targets = ["/box/b", "/fs/box/b", "/dav/box/b"]
+
+        def answers():
+            return [self.begin(target, 2 * MIB).status for target in targets]
+        self.assertEqual(answers(), [403, 507, 507])
+        with ThreadPoolExecutor(1) as pool:
+            tries = []
+
+            def is_put_off():
+                """A completion waits for the stopped dataservers, but only for some seconds."""
+                if not tries or tries[-1].done():
+                    tries.append(pool.submit(self.s3.complete_multipart_upload, **upload))
+                return answers() == [503] * 3
+            try:
+                for server in self.system.dataservers:
+                    server.signal(signal.SIGSTOP)
+                eventually(is_put_off, "uploads are told to try again")
+            finally:
+                for server in self.system.dataservers:
+                    server.signal(signal.SIGCONT)
+        self.assertEqual(answers(), [403, 507, 507])
+
+    def test_parts_are_held_to_the_quota_of_their_object(self):
+        bob = self.client(self.port, self.add_user("bob", "--home", "/ann", "--uid", 2345))
+        self.box.parent.chmod(0o755)
+        self.store("his/file", bytes(30))
+        (self.box / "his").chmod(0o777)
+        self.command("set", "/ann/box/his", "--quota", "100")
+        self.in_parts(self.s3, "history", bytes(500))
+        self.assertEqual(self.refused(self.in_parts, bob, "his/a", bytes(10), bytes(61)), "QuotaExceeded")
+        fitting = self.in_parts(bob, "his/new/b", bytes(70))
+
+        # The parts of all users now have 80 bytes.
+        hers = self.in_parts(self.s3, "his/c")["UploadId"]
+        first, second = (f"/box/his/c?partNumber={number}&uploadId={hers}" for number in (1, 2))
+        self.assertEqual(self.begin(first, 21).status, 403)
+        fields = self.signed("PUT", first, headers={"x-amz-copy-source": "box/his/file"})
+        self.assertIn(b"QuotaExceeded", self.gateway.ask("PUT", first, b"", fields, self.port)[2])
+        fields = self.signed("PUT", first, headers=UNSIGNED)
+        self.assertEqual(self.gateway.ask("PUT", first, iter([bytes(21)]), fields, self.port)[0], 403)
+        eventually(lambda: not list(self.box.rglob(".upload-*")), "the refused parts are gone")
+        racing = [self.begin(target, 20) for target in (first, second)]
+        self.assertEqual([(one.status, one.send(bytes(20))) for one in racing], [(100, 200), (100, 403)])
+        bob.complete_multipart_upload(**fitting)
+
+    def test_only_s3_puts_anything_among_the_parts(self):
+        self.store("file")
+        folder = "box/.s3-uploads/" + self.in_parts(self.s3, "a", b"1")["UploadId"]
+        self.snapshot("/ann", "monday")
+        before = self.tree()
+        for method, target, destination in (
+                ("PUT", f"/fs/{folder}/d/x", ""), ("MKCOL", f"/fs/{folder}/d", ""),
+                ("MOVE", f"/fs/{folder}/00001", "/fs/box/part"), ("MOVE", "/fs/box/file", f"/fs/{folder}/00002"),
+                ("POST", f"/api/versions/{folder}/00001?snapshot=monday", ""), ("POST", f"/api/trash/{folder}", ""),
+                ("POST", f"/api/snapshots/{folder}?name=kept", "")):
+            fields = {**login(self.ann), **({"Destination": destination} if destination else {})}
+            status, _, said = self.gateway.ask(method, target, None, fields)
+            self.assertEqual((status, b"unfinished uploads" in said), (403, True), target)
+        self.assertEqual(self.tree(), before)
+
+    def test_a_home_and_a_bucket_outlast_the_upload_of_a_killed_gateway(self):
+        for folder in ("bob", "eve/bucket/folder", "the/deepest/goes/last"):
+            self.store(f"{folder}/file")
+        for name in ("bob", "eve"):
+            self.add_user(name, "--home", f"/ann/box/{name}", "--uid", 1234)
+        for file in list(self.box.rglob("file")):
+            file.rename(file.with_name(".upload-0123456789abcdef"))
+        self.start_s3("next")
+        eventually(lambda: "the" not in self.names("ann/box"), "the uploads are gone", LONG_DEADLINE)
+        self.assertEqual(self.tree(), ["bob", "eve", "eve/bucket"])
 
     def test_an_upload_that_cannot_fit_is_refused_at_once(self):
         targets = ["/box/a", "/fs/box/a", "/dav/box/a"]
@@ -189,6 +265,8 @@ class Clients(WithUploads):
         (self.box / "a.txt").write_text("plain")
         heads = [self.head(key) for key in ("a.txt", ".snap/monday/a.txt")]
         self.assertEqual([(head["ContentType"], head.get("ContentEncoding")) for head in heads], [("x/y", None), ("x/y", "gzip")])
+        self.snapshot("/ann/box", "tuesday")
+        self.assertNotIn("ContentEncoding", self.head(".snap/tuesday/a.txt"))
         self.assertIn(b"snapshots", self.gateway.ask("PUT", "/box/.snap", b"", self.signed("PUT", "/box/.snap"), self.port)[2])
 
     def get(self, target, **headers):
