@@ -95,8 +95,8 @@ enum class Ingredient {
   OldCheckpoint,
   Export,
   RecoverMeta,
-  Rescue,
   AcceptOldMetadata,
+  Rescue,
   kCount,
 };
 constexpr std::size_t kIngredientCount = static_cast<std::size_t>(Ingredient::kCount);
@@ -181,8 +181,8 @@ constexpr auto kIngredientNames = std::to_array<std::string_view>({"shared write
                                                                    "old checkpoint",
                                                                    "export",
                                                                    "recover meta",
-                                                                   "lose all metadata",
-                                                                   "accept old metadata"});
+                                                                   "accept old metadata",
+                                                                   "lose all metadata"});
 static_assert(kIngredientNames.size() == kIngredientCount);
 
 class Ingredients {

@@ -74,7 +74,12 @@ Shape shape_of(std::uint64_t seed) {
   Shape shape = any_cluster(random);
   Ingredients& drawn = shape.drawn;
   const std::uint64_t quarters = random.between(1, 3);
-  for (std::size_t i = 0; i < kIngredientCount; ++i) drawn.set(static_cast<Ingredient>(i), random.below(4) < quarters);
+  const auto draw = [&](std::size_t from, std::size_t end) {
+    for (std::size_t i = from; i < end; ++i) drawn.set(static_cast<Ingredient>(i), random.below(4) < quarters);
+  };
+  // Tests and mutants name seeds. Those keep their shapes if a new ingredient is added at the end.
+  constexpr auto kDrawnLastFrom = static_cast<std::size_t>(Ingredient::Rescue);
+  draw(0, kDrawnLastFrom);
   drawn.set(Ingredient::Group, shape.member_count > 1);
   drawn.set(Ingredient::FullDisks, shape.is_full);
   drawn.set(Ingredient::OneWriteCopy, shape.redundancy.write_min < shape.redundancy.copy_count);
@@ -88,6 +93,7 @@ Shape shape_of(std::uint64_t seed) {
   if (drawn.has(Ingredient::SmallPages)) shape.page_size = random.between(3, 12);
   if (drawn.has(Ingredient::UpgradeFrom17)) drawn.set(Ingredient::Upgrade, false);
   if (!drawn.has(Ingredient::UpgradeFrom17)) drawn.set(Ingredient::LateFinish, false);
+  draw(kDrawnLastFrom, kIngredientCount);
   return shape;
 }
 
