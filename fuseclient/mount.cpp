@@ -133,6 +133,10 @@ Task<void> Mount::work() {
   serve();
   for (;;) {
     (void)co_await until_told(Word::HandOver);
+    if (ledger_->has_overflowed()) {
+      keeper_.send(Word::Stays, "it has had too many files in use to remember them: mount it anew");
+      continue;
+    }
     const Result<void> rests = co_await come_to_rest(*session_, calls_);
     if (rests.ok()) break;
     keeper_.send(Word::Stays, rests.error().message);
@@ -219,7 +223,9 @@ Task<Result<void>> Mount::begin_session() {
 /// A take-over is mostly quick, and requests that the kernel still has are safe from another crash.
 Task<void> Mount::let_calls_wait() {
   if (has_kernel()) co_await sleep_for(env_.loop, timing::kCallerLookEvery);
-  session_->let_wait(plan_.options.timeout);
+  // Should this worker die too, the kernel may not send the release again.
+  session_->let_wait(plan_.options.timeout,
+                     [this](std::uint64_t handle) { ledger_->erase(client::NoteKind::Handle, handle); });
 }
 
 void Mount::serve() {

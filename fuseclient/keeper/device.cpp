@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <fmt/core.h>
 #include <linux/fuse.h>
+#include <poll.h>
 #include <sys/ioctl.h>
 
 #include <array>
@@ -66,6 +67,9 @@ void Device::take_requests_back(bool resend) {
 }
 
 Result<void> Device::detach() const {
+  // After an unmount, the next mount may get the same number.
+  pollfd ended{.fd = device_.get(), .events = 0, .revents = 0};
+  if (::poll(&ended, 1, 0) > 0) return {};
   return device_at(mountpoint_) == number_ ? detach_mount(mountpoint_) : Result<void>();
 }
 

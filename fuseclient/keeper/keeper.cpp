@@ -1,5 +1,6 @@
 #include "fuseclient/keeper/keeper.h"
 
+#include <fcntl.h>
 #include <fmt/core.h>
 #include <poll.h>
 #include <sys/signalfd.h>
@@ -45,6 +46,7 @@ int Keeper::run() {
 
 Result<void> Keeper::prepare() {
   MENDFS_TRY(plan_.setup.key_file, keep_key_readable(plan_.setup.key_file));
+  first_key_ = FileDescriptor(::open(plan_.setup.key_file.c_str(), O_RDONLY));
   std::signal(SIGPIPE, SIG_IGN);
   sigset_t heard;
   ::sigemptyset(&heard);
@@ -84,9 +86,19 @@ Result<void> Keeper::start_worker() {
   if (guard_.tries_installed_program()) {
     MENDFS_TRY(program, open_program(installed_));
   }
-  MENDFS_TRY(worker_, WorkerProcess::start(std::move(program), plan_.setup, manner_));
+  MENDFS_TRY(worker_, WorkerProcess::start(std::move(program), next_setup(), manner_));
   give_turn();
   return {};
+}
+
+/// A mount that is in use does not end for want of its key file or its log.
+WorkerSetup Keeper::next_setup() const {
+  WorkerSetup setup = plan_.setup;
+  if (!is_mounted_) return setup;
+  if (first_key_.valid() && ::access(setup.key_file.c_str(), R_OK) != 0)
+    setup.key_file = fmt::format("/proc/self/fd/{}", first_key_.get());
+  if (!SpdlogLogger::make(setup.log_level, setup.log_file).ok()) setup.log_file.clear();
+  return setup;
 }
 
 void Keeper::give_turn() { worker_->link().send(Word::Begin, pack(turn_, kPromisedLevel), {ledger_.get()}); }
@@ -228,7 +240,7 @@ void Keeper::hear_asker() {
 
 Result<void> Keeper::start_candidate() {
   MENDFS_TRY(Program program, open_program(installed_));
-  WorkerSetup setup = plan_.setup;
+  WorkerSetup setup = next_setup();
   setup.is_candidate = true;
   MENDFS_TRY(upgrade_->candidate, WorkerProcess::start(std::move(program), setup, manner_));
   return {};

@@ -38,6 +38,7 @@ class Keeper {
   Result<void> prepare();
   void wait_and_act();
   Result<void> start_worker();
+  WorkerSetup next_setup() const;
   void give_turn();
   void hear_signal();
   void hear_worker();
@@ -62,6 +63,7 @@ class Keeper {
   WorkerProcess::Manner manner_;
   FileDescriptor signals_;
   FileDescriptor ledger_;
+  FileDescriptor first_key_;  // workers inherit it
   FileDescriptor listener_;
   std::optional<Device> device_;
   std::unique_ptr<WorkerProcess> worker_;  // null between two

@@ -12,17 +12,20 @@ namespace mendfs::fuse {
 
 namespace {
 
-/// That is room for some 500,000 files that are open, or were written in the last seconds.
-constexpr rlim_t kLedgerSize = 512U << 20;
+/// That is room for some ten million files that are open, or were written in the last seconds.
+constexpr rlim_t kLedgerSize = rlim_t{8} << 30;
 constexpr std::size_t kPipedKeySizeMax = 1U << 20;
 
 }  // namespace
 
 Result<FileDescriptor> make_ledger_file() {
-  rlimit limit{RLIM_INFINITY, RLIM_INFINITY};
-  ::getrlimit(RLIMIT_FSIZE, &limit);
+  rlimit of_files{RLIM_INFINITY, RLIM_INFINITY};
+  rlimit of_addresses = of_files;
+  ::getrlimit(RLIMIT_FSIZE, &of_files);
+  ::getrlimit(RLIMIT_AS, &of_addresses);
+  const rlim_t size = std::min({kLedgerSize, of_files.rlim_cur, of_addresses.rlim_cur / 8});
   FileDescriptor file(::memfd_create("mendfs-ledger", MFD_CLOEXEC));
-  if (!file.valid() || ::ftruncate(file.get(), static_cast<off_t>(std::min(kLedgerSize, limit.rlim_cur))) != 0)
+  if (!file.valid() || ::ftruncate(file.get(), static_cast<off_t>(size)) != 0)
     return error_from_errno(errno, "make the memory that workers share");
   return file;
 }

@@ -88,8 +88,9 @@ void Session::set_root(RootFolder root) {
       std::make_unique<Invalidator>(session_, device_.notifications, root, [kept] { keep_only_descriptors(kept); });
 }
 
-void Session::let_wait(Duration timeout) {
-  waiting_room_.emplace(loop_, timeout, !has_root(), std::bind_front(&Session::answer_raw, this));
+void Session::let_wait(Duration timeout, WaitingRoom::OnRelease on_release) {
+  waiting_room_.emplace(loop_, timeout, !has_root(), std::bind_front(&Session::answer_raw, this),
+                        std::move(on_release));
   listen();
 }
 

@@ -73,7 +73,7 @@ class Session {
   Invalidator& invalidator() { return *invalidator_; }
 
   /// Reads requests, and lets them wait until serve().
-  void let_wait(Duration timeout);
+  void let_wait(Duration timeout, WaitingRoom::OnRelease on_release);
   /// Carries out requests, `parked` first. Requires: has_root().
   void serve(const std::vector<std::string>& parked);
   /// Reads no more until serve().

@@ -26,8 +26,12 @@ std::string_view as_body(const Body& body) {
 
 }  // namespace
 
-WaitingRoom::WaitingRoom(Loop& loop, Duration timeout, bool has_stand_in, Answer answer)
-    : loop_(loop), timeout_(timeout), has_stand_in_(has_stand_in), answer_(std::move(answer)) {
+WaitingRoom::WaitingRoom(Loop& loop, Duration timeout, bool has_stand_in, Answer answer, OnRelease on_release)
+    : loop_(loop),
+      timeout_(timeout),
+      has_stand_in_(has_stand_in),
+      answer_(std::move(answer)),
+      on_release_(std::move(on_release)) {
   scope_.spawn(watch());
 }
 
@@ -36,6 +40,7 @@ bool WaitingRoom::take(std::string_view request) {
   if (opcode == FUSE_INIT || opcode == FUSE_DESTROY || opcode == FUSE_FORGET || opcode == FUSE_BATCH_FORGET ||
       opcode == kStatx)
     return false;
+  if (opcode == FUSE_RELEASE) on_release_(body_of<fuse_release_in>(request).fh);
   if (!stand_in(request)) waiting_.push_back({std::string(request), loop_.now()});
   return true;
 }
@@ -82,10 +87,14 @@ bool WaitingRoom::is_over(const Waiting& waiting) const {
 Task<void> WaitingRoom::watch() {
   for (;;) {
     co_await sleep_for(loop_, timing::kCallerLookEvery);
-    std::erase_if(waiting_, [this](const Waiting& waiting) {
-      if (!is_over(waiting)) return false;
+    for (Waiting& waiting : waiting_) {
+      if (waiting.is_answered || !is_over(waiting)) continue;
       answer_(header_of(waiting.request).unique, EIO, {});
-      return true;
+      waiting.is_answered = true;
+    }
+    // A close still has to end the locks of its process. The kernel ignores the second answer.
+    std::erase_if(waiting_, [](const Waiting& waiting) {
+      return waiting.is_answered && header_of(waiting.request).opcode != FUSE_FLUSH;
     });
   }
 }

@@ -1,6 +1,7 @@
 #include "client/filesystem.h"
 
 #include <algorithm>
+#include <array>
 #include <set>
 #include <utility>
 
@@ -166,7 +167,13 @@ Task<Result<void>> Filesystem::allocate(HandleId handle, AllocateMode mode, std:
   return parts_->io.allocate(handle, mode, offset, length);
 }
 Task<Result<std::uint64_t>> Filesystem::copy(FilePlace from, FilePlace to, std::uint64_t size) {
-  return parts_->copier.copy(from, to, size);
+  // The copy ends where this mount takes the files to end.
+  const std::array<HandleId, 2> both{from.handle, to.handle};
+  for (const HandleId id : both) {
+    MENDFS_CO_TRY(const std::shared_ptr<Handle> handle, parts_->handles.find(id));
+    if (handle->file->is_only_noted()) MENDFS_CO_TRY_VOID(co_await parts_->inodes.refresh_uncut(handle->file));
+  }
+  co_return co_await parts_->copier.copy(from, to, size);
 }
 
 Result<Uuid> Filesystem::offer(HandleId source) { return parts_->cloner.offer(source); }

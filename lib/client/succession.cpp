@@ -14,7 +14,6 @@ namespace {
 /// Each worker numbers its calls and its handles in a range of its own, of so many bits.
 constexpr int kCallNumberBits = 44;
 constexpr int kHandleNumberBits = 39;
-constexpr std::size_t kFilesLookedAtOnce = 32;
 constexpr auto kHandOverLookEvery = std::chrono::milliseconds(5);
 
 protocol::ReportRequest report_of(const FileNote& note) {
@@ -104,23 +103,44 @@ Task<Result<void>> Filesystem::Succession::take_over() {
     co_await bury(before);
   }
   for (const auto& [inode, file] : parts_.inodes.open_files()) parts_.writer.go_on_under(file, parts_.meta.session());
-  parts_.start(opened);
-  co_await look_at_files();
   parts_.note.is_handed_over = false;
-  parts_.save();
+  // This sets the write marks again. Only calls for a file wait until the metaserver tells of it.
+  parts_.start(opened);
   co_return Result<void>();
 }
 
-/// The ledger names the dead session until this is done, so the next worker would do it again.
+/// This worker may die anywhere in between. The ledger always names a session that has the locks, and all to be fenced.
 Task<void> Filesystem::Succession::bury(SessionId dead) {
-  parts_.handles.doubt_names(parts_.loop.now() + timing::kCacheTrust);
+  MountNote& note = parts_.note;
   const SessionId heir = parts_.meta.session();
+  parts_.handles.doubt_names(parts_.loop.now() + timing::kCacheTrust);
+  note.is_handed_over = false;
+  note.unfenced.push_back(heir);
+  parts_.inodes.ledger->put(0, note);
+
   co_await report_for(dead);
   const bool has_locks = co_await claim_locks_of(dead);
-  co_await fence(dead);
   if (!has_locks || parts_.meta.session() != heir) parts_.locks.lose_all();
+  note.unfenced.back() = dead;
+  parts_.save();
+
+  for (; !note.unfenced.empty(); note.unfenced.pop_back()) co_await fence(note.unfenced.back());
+  if (parts_.meta.session() != heir) parts_.locks.lose_all();
   // The kernel has the pages of bytes that are lost, and has missed a truncate that was not answered.
-  for (const InodeNumber inode : parts_.handles.written_files()) parts_.kernel.drop_pages(inode);
+  for (const auto& [inode, file] : parts_.inodes.open_files())
+    if (file->use().writer_count > 0 || file->use().has_untold_loss) parts_.kernel.drop_pages(inode);
+}
+
+/// Until a leader answers. The request may be carried out several times.
+template <class Request>
+Task<protocol::MetaReply> Filesystem::Succession::call_for(SessionId dead, Request request) {
+  for (Retry retry(parts_.loop);;) {
+    Result<protocol::MetaReply> reply =
+        co_await parts_.meta.try_for_the_dead(dead, request, parts_.loop.now() + timing::kMetaCallTimeout);
+    if (reply && reply->code != ErrorCode::Unavailable && reply->code != ErrorCode::OutcomeUnknown)
+      co_return std::move(*reply);
+    co_await retry.pause();
+  }
 }
 
 /// Programs also guard other files with a lock, as SQLite does its journal, and no error would tell them of its loss.
@@ -140,13 +160,9 @@ Task<bool> Filesystem::Succession::claim_locks_of(SessionId dead) {
 }
 
 Task<bool> Filesystem::Succession::is_open(SessionId dead) {
-  for (Retry retry(parts_.loop);;) {
-    protocol::StatFsRequest any;
-    const auto reply = co_await parts_.meta.try_for_the_dead(dead, any, parts_.loop.now() + timing::kMetaCallTimeout);
-    if (reply && reply->code == ErrorCode::Ok) co_return true;
-    if (reply && reply->code == ErrorCode::Refused) co_return false;
-    co_await retry.pause();
-  }
+  const protocol::StatFsRequest any;
+  const protocol::MetaReply reply = co_await call_for(dead, any);
+  co_return reply.code == ErrorCode::Ok;
 }
 
 /// The recovery of a size ends at a hole, or before the last append. The ledger knows better.
@@ -162,14 +178,13 @@ Task<void> Filesystem::Succession::report_for(SessionId dead) {
     protocol::ReportManyRequest request;
     while (next < files.size() && request.reports.size() < protocol::ReportManyRequest::kCountMax)
       request.reports.push_back(report_of(files_.at(files[next++]->inode)));
-    const Time deadline = parts_.loop.now() + timing::kMetaCallTimeout;
-    const auto reply = co_await parts_.meta.try_for_the_dead(dead, std::move(request), deadline);
-    if (!reply || reply->code != ErrorCode::Ok) break;
-    for (const protocol::Attributes& known : reply->touched.inodes) {
+    const protocol::MetaReply reply = co_await call_for(dead, std::move(request));
+    if (reply.code != ErrorCode::Ok) break;
+    for (const protocol::Attributes& known : reply.touched.inodes) {
       const auto note = files_.find(known.inode);
       if (note == files_.end()) continue;
       note->second.attributes = known;
-      parts_.reporter.record_report(parts_.inodes.find(known.inode), known, {reply->epoch, reply->index});
+      parts_.reporter.record_report(parts_.inodes.find(known.inode), known, {reply.epoch, reply.index});
     }
   }
   for (const File& file : files) {
@@ -177,8 +192,9 @@ Task<void> Filesystem::Succession::report_for(SessionId dead) {
     if (!note.is_appending || !file->is_longer_than_reported()) continue;
     // Other mounts may append over what is not reported.
     Writer::give_up_unreported(file);
-    if (!note.has_queued) lose_bytes(file);
+    note.has_queued ? file->save() : lose_bytes(file);
   }
+  for (const auto& [inode, file] : parts_.inodes.open_files()) Writer::set_appending(file, false);
 }
 
 Task<void> Filesystem::Succession::fence(SessionId dead) {
@@ -195,30 +211,6 @@ Task<void> Filesystem::Succession::fence(SessionId dead) {
     }
     co_await retry.pause();
   }
-}
-
-/// Nobody has heard of changes since the notes were made.
-Task<void> Filesystem::Succession::look_at_files() {
-  for (auto next = files_.begin(); next != files_.end();) {
-    std::vector<Task<Unit>> looks;
-    for (; next != files_.end() && looks.size() < kFilesLookedAtOnce; ++next) {
-      const File file = parts_.inodes.find(next->first);
-      if (file != nullptr && file->use().handle_count > 0) looks.push_back(look_at(file));
-    }
-    (void)co_await all_of(parts_.loop, std::move(looks));
-  }
-}
-
-Task<Unit> Filesystem::Succession::look_at(File file) {
-  for (Retry retry(parts_.loop); !file->is_gone();) {
-    const Result<void> refreshed = co_await parts_.inodes.refresh(file);
-    if (refreshed) break;
-    if (refreshed.code() == ErrorCode::StaleHandle) parts_.writer.drop(file, refreshed.error());
-    co_await retry.pause();
-  }
-  // If this fails, the first write asks again.
-  if (file->use().writer_count > 0 && !file->is_gone()) (void)co_await parts_.reporter.ensure_mark(file);
-  co_return Unit();
 }
 
 Task<void> Filesystem::Succession::prepare_hand_over() {

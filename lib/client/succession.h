@@ -35,10 +35,10 @@ class Filesystem::Succession {
   Task<void> bury(SessionId dead);
   Task<bool> claim_locks_of(SessionId dead);
   Task<bool> is_open(SessionId dead);
+  template <class Request>
+  Task<protocol::MetaReply> call_for(SessionId dead, Request request);
   Task<void> report_for(SessionId dead);
   Task<void> fence(SessionId dead);
-  Task<void> look_at_files();
-  Task<Unit> look_at(File file);
   void lose_bytes(const File& file);
 
   Parts& parts_;

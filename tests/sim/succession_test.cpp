@@ -21,6 +21,12 @@ struct Workers : SmallFiles {
 
   client::Filesystem& fs() { return kept.filesystem(); }
   void crash() { REQUIRE(run(world, kept.start_worker()).ok()); }
+  void live_for(Duration life) {
+    std::optional<Result<void>> unheard;
+    Scope scope;
+    scope.spawn(detail::keep_result(kept.start_worker(), &unheard));
+    world.run_for(life);
+  }
   void change(bool is_upgrade) {
     if (is_upgrade) REQUIRE(run(world, kept.hand_over()));
     crash();
@@ -79,6 +85,7 @@ TEST_CASE("bytes that die with a worker are an error", "[succession]") {
     mount.handle = mount.open();
   }
   SECTION("for the next fsync, if a mapping has outlived its descriptor") {
+    if (GENERATE(false, true)) mount.crash();  // the mapping still has the handle
     mount.fs().release(mount.handle);
     mount.crash();
     mount.world.run_for(60s);
@@ -131,6 +138,11 @@ TEST_CASE("a lock outlives its worker, or its loss is an error", "[succession]")
     CHECK(mount.sync() == ErrorCode::Io);
   }
   SECTION("it is released") { REQUIRE(run(mount.world, mount.fs().unlock(mount.inode, {}, {})).ok()); }
+  SECTION("its process closes the file, and that waits for a write") {
+    REQUIRE(mount.put(1, "queued") == ErrorCode::Ok);
+    Scope().spawn(mount.fs().end_locks(mount.inode, 0));
+    mount.crash();
+  }
   SECTION("its handle is closed just before a crash") {
     mount.fs().release(mount.handle);
     mount.crash();
@@ -142,6 +154,59 @@ TEST_CASE("a lock outlives its worker, or its loss is an error", "[succession]")
   }
   mount.world.run_for(1s);
   CHECK(mount.lock(*mount.filesystem, other) == client::LockOutcome::Granted);
+}
+
+TEST_CASE("a lock stays, and only once, wherever the next worker dies too", "[succession]") {
+  Workers mount;
+  const client::HandleId other = run(mount.world, mount.filesystem->open(mount.inode, {}))->handle;
+  for (Duration life = 0ms; life < 40ms; life += 1ms) {
+    CAPTURE(life);
+    REQUIRE(mount.lock(mount.fs(), mount.handle) == client::LockOutcome::Granted);
+    mount.live_for(life);
+    mount.crash();
+    REQUIRE(mount.sync() == ErrorCode::Ok);
+    REQUIRE(mount.lock(*mount.filesystem, other) == client::LockOutcome::Taken);
+    REQUIRE(run(mount.world, mount.fs().unlock(mount.inode, {}, {})).ok());
+  }
+}
+
+TEST_CASE("a new file whose size cannot be recovered holds up no other call", "[succession]") {
+  Workers mount;
+  protocol::MakeRequest request;
+  request.parent = *run(mount.world, make_path(mount.fs(), "/own", S_IFDIR | 0755));
+  request.name = "new";
+  request.mode = S_IFREG | 0644;
+  REQUIRE((run(mount.world, mount.fs().create(request, {.write = true}))->attributes.mode & protocol::kSizeIsOwed) !=
+          0);
+  mount.kept.kill();
+  mount.cluster.data(0).kill();
+  mount.world.run_for(kFaultFeltFor);
+  mount.crash();
+  CHECK(run(mount.world, make_path(mount.fs(), "/folder", S_IFDIR | 0755)).ok());
+}
+
+TEST_CASE("a handle reads all that others have written since its note", "[succession]") {
+  Workers mount;
+  mount.fs().release(mount.handle);
+  REQUIRE(run(mount.world, overwrite_path(*mount.filesystem, "/file", "old")).ok());
+  mount.world.run_for(20s);
+  const client::HandleId reader = run(mount.world, mount.fs().open(mount.inode, {}))->handle;
+  mount.write(run(mount.world, mount.filesystem->open(mount.inode, {.write = true}))->handle, 'n');
+  mount.world.run_for(5s);
+  mount.crash();
+  CHECK(run(mount.world, mount.fs().read(reader, 0, SmallFiles::kSize))->size() == SmallFiles::kSize);
+}
+
+TEST_CASE("a hole is reported though the dead worker's session has lapsed", "[succession]") {
+  Workers mount;
+  REQUIRE(mount.put(1 << 20, "end") == ErrorCode::Ok);
+  mount.deliver();
+  mount.kept.kill();
+  mount.world.run_for(kFaultFeltFor);
+  mount.crash();
+  CHECK(mount.sync() == ErrorCode::Ok);
+  CHECK(protocol::may_have_holes(run(mount.world, mount.filesystem->get_attributes(mount.inode))->mode));
+  CHECK(mount.content().ends_with("end"));
 }
 
 TEST_CASE("a deleted file stays while a handle of an earlier worker is open", "[succession]") {

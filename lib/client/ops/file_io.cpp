@@ -49,6 +49,7 @@ Task<Result<Buffer>> FileIo::read(HandleId id, std::uint64_t offset, std::uint32
   MENDFS_CO_TRY(const std::shared_ptr<Handle> handle, handles_.find(id));
   const File file = handle->file;
   if (size == 0) co_return Buffer();
+  if (file->is_only_noted()) MENDFS_CO_TRY_VOID(co_await inodes_.refresh_uncut(file));
   kernel_.kept_pages.record_read(id, file->inode, offset, size);
   std::optional<ReadOrder::UnderWay> under_way;
   Result<Buffer> bytes = Buffer();
@@ -319,7 +320,7 @@ Task<Result<void>> FileIo::deliver_all(std::shared_ptr<Handle> handle) {
 }
 
 Task<Result<void>> FileIo::flush(HandleId id) {
-  MENDFS_CO_TRY(const std::shared_ptr<Handle> handle, handles_.find(id));
+  MENDFS_CO_TRY(const std::shared_ptr<Handle> handle, handles_.find_to_tell(id));
   if (!handle->flags.write) co_return Result<void>{};
   const File file = handle->file;
   const Result<void> delivered = co_await deliver_all(handle);
@@ -333,7 +334,7 @@ Task<Result<void>> FileIo::flush(HandleId id) {
 }
 
 Task<Result<void>> FileIo::fsync(HandleId id, bool data_only) {
-  MENDFS_CO_TRY(const std::shared_ptr<Handle> handle, handles_.find(id));
+  MENDFS_CO_TRY(const std::shared_ptr<Handle> handle, handles_.find_to_tell(id));
   const Result<void> synced = co_await sync_handle(handle, data_only);
   if (handle->loss() && handle->loss()->code == synced.code()) (void)handle->take_loss();
   const std::optional<Error> earlier = handle->take_loss_left_to_fsync();

@@ -55,6 +55,14 @@ Result<std::shared_ptr<Handle>> Handles::find(HandleId id) const {
   return found->second;
 }
 
+Result<std::shared_ptr<Handle>> Handles::find_to_tell(HandleId id) {
+  const auto found = handles_.find(id);
+  // The handle itself goes on telling it, under all workers.
+  if (found != handles_.end() && found->second->is_cut_off && take_untold_loss(found->second->file))
+    found->second->file->save();
+  return find(id);
+}
+
 bool Handles::is_open(InodeNumber inode) const {
   const File file = inodes_.find(inode);
   return (file != nullptr && file->use().handle_count > 0) || openings_.contains(inode);
@@ -260,7 +268,8 @@ void Handles::inherit(HandleId id, const HandleNote& note) {
 }
 
 void Handles::cut_off(const File& file) {
-  if (std::exchange(file->use_.writer_count, 0) == 0) file->use_.has_untold_loss = true;
+  file->use_.writer_count = 0;
+  file->use_.has_untold_loss = true;
   for (auto& [id, handle] : handles_) {
     if (handle->file != file) continue;
     handle->is_cut_off = handle->flags.write;

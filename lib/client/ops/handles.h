@@ -69,8 +69,11 @@ class Handles {
   /// Requires: the inodes have its file.
   void inherit(HandleId id, const HandleNote& note);
   void number_from(std::uint64_t first) { next_number_ = std::max(next_number_, first); }
-  /// Bytes of the file died with a worker. Its writers answer Io from now on; without any, the next fsync does.
+  /// Bytes of the file died with a worker. Its writers answer Io from now on. So does the next fsync, unless one of
+  /// them was closed or synced before: a mapping hears nothing.
   void cut_off(const File& file);
+  /// As find(), for a close or an fsync.
+  Result<std::shared_ptr<Handle>> find_to_tell(HandleId id);
   static bool take_untold_loss(const File& file) { return std::exchange(file->use_.has_untold_loss, false); }
   /// Until then the kernel may have names that lead elsewhere, and of which the cache knows nothing.
   void doubt_names(Time until) { names_doubted_until_ = until; }

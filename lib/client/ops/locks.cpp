@@ -19,7 +19,9 @@ bool Locks::has_locks(InodeNumber inode, std::uint64_t process) const {
 Task<void> Locks::end_locks(InodeNumber inode, std::uint64_t process) {
   if (!has_locks(inode, process)) co_return;
   const LockOwner owner{{}, process, LockKind::Posix};
-  table_.find(inode)->handles.erase(owner);
+  const Locked file = table_.find(inode);
+  file->handles.erase(owner);
+  table_.save(*file);
   (void)co_await lock_protocol_.unlock(inode, owner, protocol::ByteSpan{});
 }
 

@@ -98,6 +98,7 @@ class FileWrites {
   std::uint64_t undo_count() const { return undo_count_; }
   /// Nothing of [begin, end) was written, or it was taken away again.
   void leave_hole(std::uint64_t begin, std::uint64_t end);
+  void assume_holes() { has_many_holes_ = true; }
   void set_appending(bool is_appending) { is_appending_ = is_appending; }
   void fill(std::uint64_t begin, std::uint64_t end);
   /// Bytes up to there are stored.

@@ -16,13 +16,15 @@ namespace mendfs::client {
 struct MountNote {
   static constexpr NoteKind kKind = NoteKind::Mount;
   ClusterId cluster;
-  SessionId session;
-  std::uint64_t worker = 0;     // how many there were before this one
-  bool is_handed_over = false;  // nothing is under way, and the kernel keeps no name or attribute
+  SessionId session;                // it has the locks
+  std::vector<SessionId> unfenced;  // those of other workers that may be open
+  std::uint64_t worker = 0;         // how many there were before this one
+  bool is_handed_over = false;      // nothing is under way, and the kernel keeps no name or attribute
   template <class V>
   void fields(V& v) {
     v("cluster", cluster);
     v("session", session);
+    v("unfenced", unfenced);
     v("worker", worker);
     v("is_handed_over", is_handed_over);
   }

@@ -19,6 +19,10 @@ OpenFile::OpenFile(Loop& loop, protocol::Attributes known, std::uint64_t epoch, 
 OpenFile::OpenFile(Loop& loop, const FileNote& note) : OpenFile(loop, note.attributes, note.epoch, SessionId()) {
   writes_.commit(note.committed_end);
   writes_.settle();
+  writes_.set_appending(note.is_appending);
+  if (note.has_holes) writes_.assume_holes();
+  is_only_noted_ = true;
+  changes_heard_ = 1;
   for (const UnsyncedPart& part : note.unsynced) unsynced_.add(part);
   unsynced_.doubt();  // nobody has watched the servers meanwhile
   report_.unreported = note.unreported;
@@ -45,6 +49,7 @@ void OpenFile::save() {
 }
 
 void OpenFile::learn(const protocol::Attributes& newer, std::uint64_t epoch) {
+  is_only_noted_ = false;
   epoch_ = std::max(epoch_, epoch);
   // What a restarted metaserver has found is durable.
   if (report_.last_change.epoch < epoch) report_.last_change = {};

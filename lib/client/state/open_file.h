@@ -38,7 +38,7 @@ struct FileUse {
   std::shared_ptr<const Error> last_loss;
   /// The handles have been told of the losses up to this Unsynced::loss_count().
   std::uint64_t unsynced_losses_told = 0;
-  /// Bytes died with a worker when no writer had the file open. The next fsync says so.
+  /// Bytes died with a worker, and no close or fsync has said so.
   bool has_untold_loss = false;
 };
 
@@ -57,6 +57,8 @@ class OpenFile {
   /// What the metaserver said last, and in which of its starts.
   const protocol::Attributes& attributes() const { return attributes_; }
   std::uint64_t epoch() const { return epoch_; }
+  /// They are from the note of another worker, which may have known newer ones.
+  bool is_only_noted() const { return is_only_noted_; }
   /// Older attributes, overtaken on their way, are ignored.
   void learn(const protocol::Attributes& newer, std::uint64_t epoch);
   /// The metaserver was told of a read. That is no change, so nobody may ask it for a long time.
@@ -105,6 +107,7 @@ class OpenFile {
   protocol::Attributes attributes_;
   std::uint64_t epoch_ = 0;
   bool is_gone_ = false;
+  bool is_only_noted_ = false;
   /// How often another mount was heard to have changed it, and of which of these `attributes_` tell. Of Inodes.
   std::uint64_t changes_heard_ = 0;
   std::uint64_t changes_known_ = 0;

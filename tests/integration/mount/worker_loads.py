@@ -78,7 +78,7 @@ class Program:
                 with database:
                     database.execute("insert into rows values (?, randomblob(300))", mine)
                 self.committed += 1
-                time.sleep(0.05)  # SQLite polls for its locks, so the other one would starve
+                time.sleep(0.15)  # SQLite polls for its locks, so the other one would starve
 
     def locks(self):
         with open(self.mnt / "locked", "r+b", buffering=0) as file:
@@ -106,8 +106,8 @@ class Program:
     def names(self):
         """Any of them would fail with EEXIST or ENOENT if it were done twice."""
         for number in self.steps():
-            (self.mnt / f"made-{number}").mkdir()
-            (self.mnt / f"made-{number}").rename(self.mnt / f"moved-{number}").rmdir()
+            (self.mnt / f"names/made-{number}").mkdir()
+            (self.mnt / f"names/made-{number}").rename(self.mnt / f"names/moved-{number}").rmdir()
 
 
 def perform_in_a_child(fd, path, operation):
@@ -129,11 +129,12 @@ class Loads:
     def __init__(self, mnt, local):
         self.mnt = mnt
         (mnt / "locked").touch()
+        (mnt / "names").mkdir()
         self.progress = {name: local / f"{name}.steps" for name in self.NAMES}
         for file in self.progress.values():
             file.touch()
-        self.processes = {name: subprocess.Popen([sys.executable, __file__, name, mnt, local], stdin=subprocess.PIPE,
-                                                 stdout=subprocess.PIPE, preexec_fn=die_with_parent)
+        self.processes = {name: subprocess.Popen([sys.executable, __file__, name, mnt, local],
+                                                 stdin=subprocess.PIPE, stdout=subprocess.PIPE, preexec_fn=die_with_parent)
                           for name in self.NAMES}
 
     def go_on(self):

@@ -73,7 +73,7 @@ class WorkerScenario(Scenario):
             loads.go_on()
             change(system.mounts[0])
         loads.go_on()
-        return {kind.partition(":")[0] for errors, _ in loads.finish().values() for kind in errors}
+        return {kind for errors, _ in loads.finish().values() for kind in errors}
 
     def check_idle_descriptors(self, change):
         system = self.cluster(options=["subdir=/lab"])
@@ -86,9 +86,9 @@ class WorkerScenario(Scenario):
         self.assertEqual((other / "renamed/appended").read_bytes(), b"a" * 4096 + b"b")
         self.assertEqual((other / "renamed/mapped").read_bytes(), b"dirty" + b"a" * 4091 + b"b")
 
-    def mount_by(self, system, program):
+    def mount_by(self, system, program, *words):
         path = system.directory / "own"
-        mount = Mount("own", [program, *system.mount_command(path)[1:], "-f"], system.directory / "own.log",
+        mount = Mount("own", [program, *system.mount_command(path)[1:], "-f", *words], system.directory / "own.log",
                       system.directory, path)
         system.mounts.append(mount)
         mount.start()
@@ -170,8 +170,12 @@ class Upgrades(WorkerScenario):
 
 class Crashes(WorkerScenario):
     def test_nothing_is_lost_in_silence_or_done_twice(self):
+        # SQLite's words for a failed write, read and open. It opens for reading if it cannot for writing.
+        of_sqlite = ("disk I/O error", "database disk image is malformed", "unable to open database file",
+                     "attempt to write a readonly database")
+        allowed = {"EIO", "ECONNABORTED", *(f"SQLite: {words}" for words in of_sqlite)}
         for options in ([], ["noresend"]):
-            self.assertLessEqual(self.errors_under_load(Mount.kill_worker, options), {"EIO", "ECONNABORTED", "SQLite"})
+            self.assertLessEqual(self.errors_under_load(Mount.kill_worker, options), allowed)
 
     def test_descriptors_with_nothing_queued_go_on(self):
         self.check_idle_descriptors(Mount.kill_worker)
@@ -216,6 +220,49 @@ except OSError as error:
             system.mounts[0].kill_worker(signal.SIGUSR1)
             (system.mnt / str(number)).mkdir()
         system.mounts[0].unmount()
+
+    def test_the_next_worker_needs_neither_the_key_file_nor_the_log(self):
+        system = self.cluster(start=False)
+        key, copy, log = (system.directory / name for name in ("key", "copy", "log"))
+        key.touch(0o600)
+        key.write_text(os.urandom(32).hex() + "\n")
+        for server in system.servers:
+            server.command += ["--key", str(key)]
+        system.restart_servers()
+        mount = self.mount_by(system, BIN / "fuseclient", "--key", shutil.copy(key, copy), "--log-file", log)
+        eventually(lambda: "mounted" in log.read_text(), "it has logged")
+        (mount.path / "before").mkdir()
+        copy.unlink()
+        log.unlink()
+        log.mkdir()
+        mount.kill_worker()
+        (mount.path / "after").mkdir()
+
+    def test_a_lock_ends_that_was_closed_while_one_worker_after_the_other_waited(self):
+        system = self.cluster(options=["noresend"])
+        user = self.ready_user(system, system.mounts[0],
+                               "import fcntl\nfile = open('file', 'w')\nfcntl.flock(file, fcntl.LOCK_EX)\nsay('has')\ninput()")
+        system.metaserver.kill()
+        system.mounts[0].kill_worker()
+        user.signal(signal.SIGKILL)
+        user.wait()
+        later = self.user(system, f"os.statvfs({str(system.mnt)!r})")
+        self.assertTrue(later.stands_still())
+        system.mounts[0].kill_worker()
+        system.metaserver.start()
+        with open(system.mnt / "file", "w") as file:
+            eventually(lambda: not fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB), "the lock is free")
+
+    def test_a_keeper_whose_mount_is_gone_leaves_the_next_one_alone(self):
+        system = self.cluster(mount=False)
+        old = self.mount_by(system, BIN / "fuseclient")
+        old.signal(signal.SIGSTOP)
+        subprocess.run(["fusermount3", "-u", "-z", old.path], check=True, timeout=DEADLINE)
+        new = self.mount_by(system, BIN / "fuseclient")
+        old.signal(signal.SIGTERM)
+        old.signal(signal.SIGCONT)
+        old.wait()
+        self.assertTrue(is_mounted(new.path))
 
     def test_the_worker_has_its_own_name_and_goes_first_when_memory_is_short(self):
         mount = self.cluster().mounts[0]

@@ -46,6 +46,7 @@ Task<bool> FileWorker::open_after_loss(Mine& mine) {
   may_have_given_up(mine) ? file.model.give_up() : file.model.lose_writer();
   mine.lost_bytes = true;
   mine.fsync_at = Time::max();
+  (void)co_await filesystem_.flush(mine.handle);
   // Until its size is recovered.
   for (;;) {
     const Result<client::Opened> opened = co_await filesystem_.open_found(file.inode, client::OpenFlags());
