@@ -8,7 +8,7 @@
 namespace mendfs::metaserver {
 namespace {
 
-using Answers = std::vector<RingAnswer>;
+using RingAnswers = std::vector<RingAnswer>;
 /// By slot; an empty store is the one of the slot whose dataserver was there.
 using Present = std::map<Slot, const RingAnswer*>;
 
@@ -16,7 +16,7 @@ bool is_blank(const RingAnswer& answer) { return answer.ring.addresses.empty(); 
 
 /// If two say that they are the same one, the store with the higher term was in use last. Of equal terms, one at
 /// an unknown address is the copy.
-Present present_of(const RingState& ring, const Answers& answers) {
+Present present_of(const RingState& ring, const RingAnswers& answers) {
   const auto rank = [&](const RingAnswer& answer) {
     return std::pair(answer.ring.confirmed_term, std::ranges::count(ring.cluster.addresses, answer.address));
   };
@@ -29,7 +29,7 @@ Present present_of(const RingState& ring, const Answers& answers) {
   return present;
 }
 
-HolderTable newest_lists(const HolderTable& known, const Answers& answers) {
+HolderTable newest_lists(const HolderTable& known, const RingAnswers& answers) {
   HolderTable lists = known;
   for (const RingAnswer& answer : answers)
     for (const HolderList& list : answer.ring.lists) lists.update(list);
@@ -37,7 +37,7 @@ HolderTable newest_lists(const HolderTable& known, const Answers& answers) {
 }
 
 /// Everybody is told only the lists above its newest one. Returns the ranges of those that a dataserver has skipped.
-std::set<Range> skipped_ranges(const std::vector<HolderList>& lists, const Answers& answers) {
+std::set<Range> skipped_ranges(const std::vector<HolderList>& lists, const RingAnswers& answers) {
   std::set<Range> skipped;
   for (const RingAnswer& answer : answers) {
     HolderTable heard;
@@ -49,7 +49,7 @@ std::set<Range> skipped_ranges(const std::vector<HolderList>& lists, const Answe
   return skipped;
 }
 
-std::uint64_t last_epoch(const Answers& answers) {
+std::uint64_t last_epoch(const RingAnswers& answers) {
   std::uint64_t epoch = 0;
   for (const RingAnswer& answer : answers)
     epoch = std::max({epoch, answer.ring.leader.epoch, answer.ring.confirmed_term >> kEpochShift});
@@ -58,7 +58,7 @@ std::uint64_t last_epoch(const Answers& answers) {
 
 /// The dataservers may have gone on under other metadata before they heard the last lists of this one, as between a
 /// restore and its way back. Such lists get a new number, and the holders that were really in use.
-void renew_unheard(HolderTable& lists, const RingState& ring, const Answers& answers, const Present& present) {
+void renew_unheard(HolderTable& lists, const RingState& ring, const RingAnswers& answers, const Present& present) {
   const std::vector<HolderList> all = lists.all();
   const std::set<Range> skipped = skipped_ranges(all, answers);
   const HolderTable heard = newest_lists({}, answers);
@@ -91,12 +91,12 @@ std::pair<std::uint64_t, std::uint64_t> told_when(const RingAnswer& answer) {
 }
 
 /// Returns the addresses known to the dataserver that was told last.
-std::vector<std::string> addresses_told_last(const Answers& answers) {
+std::vector<std::string> addresses_told_last(const RingAnswers& answers) {
   const auto last = std::ranges::max_element(answers, {}, told_when);
   return last == answers.end() ? std::vector<std::string>() : last->ring.addresses;
 }
 
-std::vector<std::string> newest_addresses(const RingState& ring, const Answers& answers, const Present& present,
+std::vector<std::string> newest_addresses(const RingState& ring, const RingAnswers& answers, const Present& present,
                                           const std::set<Slot>& holders) {
   std::vector<std::string> addresses = ring.cluster.addresses;
   if (!holders.empty()) addresses.resize(std::max<std::size_t>(addresses.size(), *holders.rbegin() + 1));
@@ -124,7 +124,7 @@ std::vector<std::string> newest_addresses(const RingState& ring, const Answers& 
 
 /// Of each slot, the store that was in use last, as any dataserver has heard. Its own may be an old disk that was put
 /// back.
-std::map<Slot, protocol::ConfirmedStore> last_stores(Answers answers, const Present& present) {
+std::map<Slot, protocol::ConfirmedStore> last_stores(RingAnswers answers, const Present& present) {
   // A new store gets its term before it takes the place of the old one: of equal terms, what was told last counts.
   std::ranges::stable_sort(answers, {}, told_when);
   std::map<Slot, protocol::ConfirmedStore> stores;
@@ -150,7 +150,7 @@ std::vector<TakeRing::Store> newer_stores(const RingState& ring, const std::map<
   return stores;
 }
 
-std::vector<LostRange> newer_losses(const RingState& ring, const Answers& answers, const HolderTable& lists) {
+std::vector<LostRange> newer_losses(const RingState& ring, const RingAnswers& answers, const HolderTable& lists) {
   std::map<Range, std::pair<InodeNumber, std::uint64_t>> known;
   for (const LostRange& lost : ring.cluster.lost) known[lost.range] = {lost.inode_high, lost.later_cuts};
   std::map<Range, LostRange> news;
