@@ -188,11 +188,14 @@ Result<void> check_service(const DataServerOptions& server, const std::vector<Ad
       fmt::format("no disk of this host has the port {}: its services are {}", self.port, fmt::join(units, ", ")));
 }
 
-/// Counts the dataservers of a host from 0. A disk keeps its number when others come and go.
+/// Counts the dataservers of a host from 0. The first has the port that is set, whatever its own is. The others keep
+/// their numbers when disks come and go, so that none needs a port which a running one still has.
 int number_on_host(const DataServerOptions& server, const std::vector<Address>& of_host) {
   const auto self = server.addresses.begin() + server.index;
-  if (std::ranges::count(of_host, *self) > 0) return std::max(self->port - cli::kFirstDataserverPort, 0);
-  return static_cast<int>(std::ranges::count(server.addresses.begin(), self, self->host, &Address::host));
+  if (std::ranges::count(of_host, *self) == 0)
+    return static_cast<int>(std::ranges::count(server.addresses.begin(), self, self->host, &Address::host));
+  const bool is_first = self->port == std::ranges::min_element(of_host, {}, &Address::port)->port;
+  return is_first ? 0 : std::max(self->port - cli::kFirstDataserverPort, 0);
 }
 
 /// All dataservers of a host read the package's file of settings, and cannot share the port that it names.

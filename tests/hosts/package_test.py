@@ -3,6 +3,8 @@
 import http.client
 import re
 import shlex
+import socket
+import xmlrpc.client
 
 import host_cluster
 from installed import DISKS, PACKAGING, InstalledScenario
@@ -46,6 +48,29 @@ class Package(InstalledScenario):
         stray = h1.attempt(line.replace("%i", "2"))
         self.assertEqual(stray.returncode, 2, "systemd must not start it again")
         self.assertIn("mendfs-dataserver@2222, mendfs-dataserver@2223", stray.stderr)
+
+    def test_the_first_dataserver_has_the_plain_port_that_is_set(self):
+        [h1] = self.machines("h1")
+        h1.type("sed -i 's/^#plain/plain/' /etc/mendfs/dataserver.conf")
+        with h1.host.inside(), socket.create_server(("", 2222)):
+            h1.set_up(f"mend init {DISKS}")
+        self.assertEqual([self.status_of(h1, port, "/metrics") for port in (9101, 9102, 9103)], [200, None, 200])
+
+    def test_a_dataserver_tells_the_unit_of_its_control_group(self):
+        [h1] = self.machines("h1")
+        groups = {
+            "0::/system.slice/system-mendfs\\x2ddataserver.slice/mendfs-dataserver@0.service\n": "mendfs-dataserver@0",
+            "2:cpu:/\n1:name=systemd:/system.slice/mendfs-disk.service\n0::/\n": "mendfs-disk",
+            "0::/system.slice/ssh.service\n": None,
+            "0::/user.slice/mendfs-trial.scope\n": None,
+        }
+        for port, text in enumerate(groups, 2222):
+            h1.path(f"/run/{port}").write_text(text)
+            h1.type(f"setsid -f sh -c 'mount --bind /run/{port} /proc/$$/cgroup && "
+                    f"exec dataserver --join 1111 --dir /media/a/{port} {port}' > /var/log/{port} 2>&1")
+        for port, unit in enumerate(groups.values(), 2222):
+            with h1.host.inside(), xmlrpc.client.ServerProxy(f"http://127.0.0.1:{port}") as server:
+                self.assertEqual(eventually(server.node.identity, "it answers").get("unit"), unit)
 
     def test_the_commands_of_the_runbook_and_the_alerts(self):
         """No server runs, and the user is not root: so each is read, and none does anything."""
