@@ -9,6 +9,7 @@
 #include <memory>
 #include <utility>
 
+#include "answers/cluster_status.h"
 #include "answers/upgrade.h"
 #include "env/future.h"
 #include "env/posix/posix_world.h"
@@ -92,6 +93,17 @@ Task<Result<void>> check_no_leader(Loop* loop, Network* network, Address witness
                               known.leader.address, view->why_not_served));
 }
 
+/// A plan believes the leader: it puts other metadata aside, and renews the stores that the leader does not know.
+Task<Result<void>> check_leader_is_current(Servers* servers, const ClusterView* view) {
+  if (!view->is_served() || view->filesystem.empty()) co_return Result<void>();
+  MENDFS_CO_TRY(const auto status, rpc::printable_answer<answers::ClusterStatus>(co_await servers->ask("ring.status")));
+  if (status.read_only.empty()) co_return Result<void>();
+  co_return Error(ErrorCode::Refused,
+                  fmt::format("the metaserver {} is read-only, and this host may have newer metadata: stop that "
+                              "metaserver, and type this again. It says: {}",
+                              servers->metaserver(), status.read_only));
+}
+
 Task<Result<void>> check_own_name(Setup* setup) {
   Address own{setup->host.name, kMetaserverPort};
   const Time deadline = setup->world.loop().now() + kFetchMax;
@@ -170,6 +182,7 @@ Task<Result<std::string>> run_init(Setup* setup) {
   const std::unique_ptr<Network> network = setup->world.network_with(host.key.value_or(fresh));
   Servers servers(setup->world.loop(), *network, {known.addresses, "of this host"});
   ClusterView view = co_await look_for_filesystem(&servers, &host);
+  MENDFS_CO_TRY_VOID(co_await check_leader_is_current(&servers, &view));
   MENDFS_CO_TRY(const HostPlan plan, plan_init(host, fresh, view, setup->options.restores));
   MENDFS_CO_TRY_VOID(co_await check_own_name(setup));
   if (plan.changes_nothing()) say_now("This host is set up already.\n");
@@ -215,6 +228,9 @@ Task<Result<HostPlan>> look_and_plan(Servers* servers, const HostFacts* host, Ad
       // No store knows the metaserver that is to restore.
       view.spares = metaservers;
       co_await ask_other_metaservers(servers, &view, host->name);
+    }
+    if (!host->named.empty()) {
+      MENDFS_CO_TRY_VOID(co_await check_leader_is_current(servers, &view));
     }
     Result<HostPlan> plan = plan_join(*host, *invitation);
     const bool is_sure = host->named.empty() || (view.is_served() && plan.code() != ErrorCode::Busy);

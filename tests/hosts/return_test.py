@@ -108,6 +108,33 @@ class Return(InstalledScenario):
         h1.set_up(f"mend join - {DISKS}", given=h2.type("mend token"))
         self.check_files(h2)
 
+    def test_a_leader_with_old_metadata_is_not_believed(self):
+        h1, h2 = self.machines("h1", "h2")
+        store = "/var/lib/mendfs/metastore"
+        token = token_in(h1.set_up(f"mend init {DISKS}"))
+        h1.switch_off()
+        h1.switch_on(first=f"cp -a {store} {store}.old")
+        self.until_well(h1)
+        h2.set_up(f"mend join {token} /media/a")
+        eventually(lambda: "this metaserver is a spare" in h2.type("cat /var/log/mendfs/mendfs-metaserver.log"),
+                   "the second metaserver says what it is")
+        self.assertNotRegex(h2.type("cat /var/log/mendfs/mendfs-metaserver.log"), "(?i)restore")
+        self.assertNotIn("is a spare", h1.type("cat /var/log/mendfs/mendfs-metaserver.log"))
+
+        h2.purge()
+        h1.switch_off()
+        h1.switch_on(first=f"rm -r {store} && mv {store}.old {store}")
+        h2.switch_on()
+        eventually(lambda: "metadata older than data" in h1.attempt("mend status").stdout, "it is read-only")
+        self.refused(h2, f"mend join {token} /media/a", "is read-only.*older than data")
+        self.refused(h1, f"mend init --restore {DISKS}", "is read-only.*older than data")
+        h1.type(f"mend join {token}")
+
+        [pid] = [number for line, number in h1.processes().items() if "metaserver.conf" in line]
+        h1.type(f"kill -9 {pid}")
+        eventually(lambda: h2.attempt(f"mend join {token} /media/a").returncode == 0, "it joins as advised")
+        self.assertEqual(list(h2.path("/media/a").glob("renew-*")), [])
+
     def until_rescued(self, machine):
         def has_last_name(file):
             with contextlib.suppress(FileNotFoundError):
