@@ -451,11 +451,17 @@ MetaCache::Moved MetaCache::moved_by(const protocol::Touched& touched) {
   Moved moved;
   if (touched.names.size() < 2) return moved;
   const Time now = hooks_.now();
+  const auto is_emptied = [](const protocol::NameState& name) { return name.inode == 0; };
+  const bool is_exchange = std::ranges::none_of(touched.names, is_emptied);
   for (const protocol::NameState& name : touched.names) {
+    if (!is_exchange && !is_emptied(name)) continue;  // what the front end had under the target is dropped
     const Node* parent = find_node(name.parent);
     if (parent == nullptr || parent->directory == nullptr || parent->directory->given_until <= now) continue;
     const auto known = parent->directory->names.find(name.name);
-    const bool is_known = known != parent->directory->names.end() && known->second.given.until > now;
+    const bool is_cached = known != parent->directory->names.end();
+    const bool is_known = is_cached && known->second.given.until > now;
+    // It has asked, and was given nothing to keep.
+    if (is_cached && !is_known && known->second.is_asked_again && !taken_.contains(known->second.inode)) continue;
     // It may still have what it was told to forget.
     const Span span = is_known ? known->second.given : Span{now, parent->directory->given_until};
     if (span.until > moved.span.until) moved = {span, is_known ? known->second.inode : 0};
@@ -476,6 +482,7 @@ void MetaCache::take_over(const protocol::NameState& name, const Moved& moved) {
   if (known == parent->directory->names.end() || known->second.inode != name.inode || moved.inode != name.inode)
     return take_name(name.parent, name.name, unknown);
   known->second.given = moved.span;
+  known->second.is_asked_again = false;
   parent->directory->given_until = std::max(parent->directory->given_until, moved.span.until);
 }
 

@@ -1,6 +1,7 @@
 #include "client/ops/metaserver_watch.h"
 
 #include <algorithm>
+#include <map>
 #include <utility>
 #include <vector>
 
@@ -9,16 +10,46 @@
 
 namespace mendfs::client {
 
+namespace {
+
+/// The inodes for which the changes of others have to wait.
+///
+/// This mount's own calls can give its kernel more to forget of an inode without end. But all that the kernel had when
+/// a change was heard runs out within timing::kCacheTrust. So the change waits no longer.
+class UnfinishedInodes {
+ public:
+  void hear_of(const protocol::ChangesRequest::Answer& changes) {
+    for (const InodeNumber inode : changes.inodes) told_since_.erase(inode);
+    for (const protocol::NameState& name : changes.names) told_since_.erase(name.parent);
+  }
+  void hear_of_all() { told_since_.clear(); }
+
+  /// `left`: those of which the kernel has something to forget.
+  std::vector<InodeNumber> among(std::vector<InodeNumber> left, Time now) {
+    const std::map<InodeNumber, Time> before = std::exchange(told_since_, {});
+    for (const InodeNumber inode : left) told_since_[inode] = before.contains(inode) ? before.at(inode) : now;
+    std::erase_if(left, [&](InodeNumber inode) { return now - told_since_.at(inode) >= timing::kCacheTrust; });
+    return left;
+  }
+
+ private:
+  std::map<InodeNumber, Time> told_since_;
+};
+
+}  // namespace
+
 Task<void> MetaserverWatch::watch_changes(std::function<void(const std::vector<protocol::Recall>&)> on_recalls) {
   Retry retry(loop_);
   protocol::ChangesRequest request;
+  UnfinishedInodes unfinished;
   for (;;) {
-    request.view = meta_.view();
-    request.unfinished = forgetting_.left();
+    if (std::exchange(request.view, meta_.view()) != meta_.view()) unfinished.hear_of_all();
+    request.unfinished = unfinished.among(forgetting_.left(), loop_.now());
     const Time trusted_until = loop_.now() + timing::kCacheTrust;
     auto heard = co_await meta_.try_call(request, trusted_until);
     // What is unfinished is told again, and with it what is kept.
     if (!heard || request.unfinished.empty()) request.kept.clear();
+    if (!heard || heard->reply.unknown) unfinished.hear_of_all();
     if (!heard) {
       cache_.reset();
       co_await retry.pause();
@@ -33,6 +64,7 @@ Task<void> MetaserverWatch::watch_changes(std::function<void(const std::vector<p
       const std::vector<InodeNumber> kept = cache_.changed_elsewhere(heard->reply);
       request.kept.insert(request.kept.end(), kept.begin(), kept.end());
     }
+    unfinished.hear_of(heard->reply);
     inodes_.hear_of(heard->reply);
     on_recalls(heard->reply.recalls);
     // It was answered at once, and the next may be too.

@@ -8,6 +8,7 @@ import sqlite3
 import cluster
 from cluster import Scenario, eventually
 from processes import LONG_DEADLINE
+from twin import RENAME_EXCHANGE
 
 
 class SeveralMounts(Scenario):
@@ -22,6 +23,35 @@ class SeveralMounts(Scenario):
 
 
 class Names(SeveralMounts):
+    def check_that_the_other_mount_gets_its_turn(self, step):
+        (self.here / "shared").mkdir()
+        busy = self.user(self.system, f"""
+import ctypes, select
+def exchange(one, other):
+    assert ctypes.CDLL(None).renameat2(-100, one.encode(), -100, other.encode(), {RENAME_EXCHANGE}) == 0
+os.chdir({str(self.here)!r})
+for folder in ("own", "shared/folder"):
+    os.mkdir(folder)
+while not select.select([0], [], [], 0)[0]:
+    {step}
+    say("step")
+""")
+        eventually(busy.said, "one mount is busy")
+        other = self.user(self.system, f"os.chdir({str(self.there / 'shared')!r})\nos.mknod('file')\nos.unlink('file')")
+        self.assertEqual(other.wait(), 0)
+        busy.tell("stop")
+        self.finish(busy)
+
+    def test_a_mount_that_renames_all_the_time_starves_no_other(self):
+        self.check_that_the_other_mount_gets_its_turn(
+            "os.mkdir('shared/made'); os.mknod('shared/log'); os.rename('shared/made', 'shared/moved'); "
+            "os.rmdir('shared/moved'); os.unlink('shared/log')")
+
+    def test_a_mount_that_exchanges_all_the_time_starves_no_other(self):
+        self.check_that_the_other_mount_gets_its_turn(
+            "os.mknod('own/file'); exchange('own/file', 'shared/folder'); os.mknod('own/log'); "
+            "exchange('own/file', 'shared/folder'); os.unlink('own/file'); os.unlink('own/log')")
+
     def test_a_file_that_others_replace_can_be_opened(self):
         (self.here / "file").write_bytes(b"0" * 1000)
         writer = self.user(self.system, f"""

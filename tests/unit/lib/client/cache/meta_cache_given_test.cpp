@@ -106,6 +106,29 @@ TEST_CASE("a name that this mount moved takes the time for which it is kept alon
   CHECK(f.names_forgotten == std::set<std::string>{"z"});
 }
 
+TEST_CASE("a rename leaves the front end nothing to forget, unless the name was taken from it", "[meta_cache]") {
+  CacheFixture f;
+  f.list_whole(110);
+  f.cache.learn_alone(kDirectory, true, 110);
+  const bool was_kept = GENERATE(false, true);
+  const bool is_changed_elsewhere = GENERATE(false, true);
+  if (was_kept) REQUIRE(f.cache.give_name(kDirectory, "a", 21) > 0s);
+  f.cache.begin(100, kTrustedUntil + 1s);
+  REQUIRE(f.cache.give_name(kDirectory, "b", 22) > 0s);
+  if (is_changed_elsewhere) {
+    protocol::ChangesRequest::Answer heard = changes(111, kDirectory);
+    heard.names = {{kDirectory, "a", 0}};
+    (void)f.cache.changed_elsewhere(heard);
+    f.cache.learn_name(kDirectory, "a", 21, 111);
+  }
+  f.cache.learn_alone(kDirectory, false, 111);
+  REQUIRE(f.cache.give_name(kDirectory, "a", 21) == 0s);
+  protocol::Touched moved;
+  moved.names = {{kDirectory, "a", 0}, {kDirectory, "z", 21}};
+  f.cache.changed_here(moved, 112);
+  CHECK(f.names_forgotten.contains("z") == (was_kept && is_changed_elsewhere));
+}
+
 TEST_CASE("a front end that moves a name may have something else under it", "[meta_cache]") {
   CacheFixture f;
   f.list_whole(110);
