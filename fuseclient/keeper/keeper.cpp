@@ -1,6 +1,5 @@
 #include "fuseclient/keeper/keeper.h"
 
-#include <fcntl.h>
 #include <fmt/core.h>
 #include <poll.h>
 #include <sys/signalfd.h>
@@ -13,7 +12,6 @@
 #include <filesystem>
 
 #include "env/posix/system/spdlog_logger.h"
-#include "fuseclient/keeper/shared_files.h"
 #include "fuseclient/system/read_ahead.h"
 #include "protocol/common/fields.h"
 #include "protocol/meta/keeper_socket.h"
@@ -23,6 +21,7 @@ namespace mendfs::fuse {
 namespace {
 
 constexpr timeval kRequestWait{.tv_sec = 1, .tv_usec = 0};
+constexpr std::chrono::milliseconds kSpareKeyRenewEvery = std::chrono::seconds(1);
 
 std::string describe_end(std::optional<int> status) {
   if (!status) return "it has died";
@@ -46,7 +45,6 @@ int Keeper::run() {
 
 Result<void> Keeper::prepare() {
   MENDFS_TRY(plan_.setup.key_file, keep_key_readable(plan_.setup.key_file));
-  first_key_ = FileDescriptor(::open(plan_.setup.key_file.c_str(), O_RDONLY));
   std::signal(SIGPIPE, SIG_IGN);
   sigset_t heard;
   ::sigemptyset(&heard);
@@ -72,7 +70,8 @@ void Keeper::wait_and_act() {
                                     {link_of(worker_.get()), POLLIN, 0},
                                     {link_of(upgrade_ ? upgrade_->candidate.get() : nullptr), POLLIN, 0},
                                     {worker_ ? listener_.get() : -1, POLLIN, 0}}};
-  ::poll(watched.data(), watched.size(), worker_ ? -1 : static_cast<int>(guard_.pause().count()));
+  spare_key_.renew(plan_.setup.key_file);
+  ::poll(watched.data(), watched.size(), static_cast<int>((worker_ ? kSpareKeyRenewEvery : guard_.pause()).count()));
   if (watched[0].revents != 0) return hear_signal();
   if (watched[1].revents != 0) return hear_worker();
   if (watched[2].revents != 0) return hear_candidate();
@@ -92,11 +91,10 @@ Result<void> Keeper::start_worker() {
 }
 
 /// A mount that is in use does not end for want of its key file or its log.
-WorkerSetup Keeper::next_setup() const {
+WorkerSetup Keeper::next_setup() {
   WorkerSetup setup = plan_.setup;
   if (!is_mounted_) return setup;
-  if (first_key_.valid() && ::access(setup.key_file.c_str(), R_OK) != 0)
-    setup.key_file = fmt::format("/proc/self/fd/{}", first_key_.get());
+  if (!spare_key_.renew(setup.key_file)) setup.key_file = spare_key_.path();
   if (!SpdlogLogger::make(setup.log_level, setup.log_file).ok()) setup.log_file.clear();
   return setup;
 }

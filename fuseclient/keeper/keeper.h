@@ -8,6 +8,7 @@
 
 #include "fuseclient/keeper/crash_guard.h"
 #include "fuseclient/keeper/device.h"
+#include "fuseclient/keeper/shared_files.h"
 #include "fuseclient/keeper/worker_process.h"
 #include "fuseclient/system/background.h"
 
@@ -38,7 +39,7 @@ class Keeper {
   Result<void> prepare();
   void wait_and_act();
   Result<void> start_worker();
-  WorkerSetup next_setup() const;
+  WorkerSetup next_setup();
   void give_turn();
   void hear_signal();
   void hear_worker();
@@ -63,7 +64,7 @@ class Keeper {
   WorkerProcess::Manner manner_;
   FileDescriptor signals_;
   FileDescriptor ledger_;
-  FileDescriptor first_key_;  // workers inherit it
+  SpareKey spare_key_;
   FileDescriptor listener_;
   std::optional<Device> device_;
   std::unique_ptr<WorkerProcess> worker_;  // null between two

@@ -6,7 +6,10 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <filesystem>
 #include <fstream>
+
+#include "env/posix/sockets/key.h"
 
 namespace mendfs::fuse {
 
@@ -15,6 +18,14 @@ namespace {
 /// That is room for some ten million files that are open, or were written in the last seconds.
 constexpr rlim_t kLedgerSize = rlim_t{8} << 30;
 constexpr std::size_t kPipedKeySizeMax = 1U << 20;
+
+bool store_key_in(int file, std::string_view key) {
+  const auto size = static_cast<off_t>(key.size());
+  return ::fchmod(file, S_IRUSR) == 0 && ::pwrite(file, key.data(), key.size(), 0) == size &&
+         ::ftruncate(file, size) == 0;
+}
+
+std::string path_of_inherited(int file) { return "/proc/self/fd/" + std::to_string(file); }
 
 }  // namespace
 
@@ -46,9 +57,23 @@ Result<std::string> keep_key_readable(const std::string& key_file) {
   std::string key(kPipedKeySizeMax, '\0');
   const std::streamsize size = std::ifstream(key_file).read(key.data(), kPipedKeySizeMax).gcount();
   const int file = ::memfd_create("mendfs-key", 0);
-  if (file < 0 || ::fchmod(file, S_IRUSR) != 0 || ::write(file, key.data(), static_cast<std::size_t>(size)) != size)
+  if (file < 0 || !store_key_in(file, {key.data(), static_cast<std::size_t>(size)}))
     return error_from_errno(errno, "keep the key from " + key_file);
-  return "/proc/self/fd/" + std::to_string(file);
+  return path_of_inherited(file);
 }
+
+bool SpareKey::renew(const std::string& key_file) {
+  const std::string source = key_file.empty() ? kKeyFile : key_file;
+  std::error_code unknown;
+  if (!std::filesystem::is_regular_file(source, unknown)) return content_.empty();
+  const Result<Key> key = Key::read(source);
+  if (!key.ok()) return content_.empty();
+  if (!file_.valid()) file_ = FileDescriptor(::memfd_create("mendfs-spare-key", 0));
+  const std::string content = key->lines().text();
+  if (content != content_ && store_key_in(file_.get(), content)) content_ = content;
+  return true;
+}
+
+std::string SpareKey::path() const { return path_of_inherited(file_.get()); }
 
 }  // namespace mendfs::fuse

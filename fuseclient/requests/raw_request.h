@@ -23,11 +23,16 @@ Body body_of(std::string_view request) {
   return body;
 }
 
+/// Whether a worker that has died had read it.
+inline bool is_resent(const fuse_in_header& header) {
+  constexpr std::uint64_t kResent = std::uint64_t{1} << 63;  // FUSE_UNIQUE_RESEND
+  return (header.unique & kResent) != 0;
+}
+
 /// Whether a worker that has died may have carried it out, and a second time would not be the same as one.
 inline bool must_not_be_repeated(std::string_view request) {
-  constexpr std::uint64_t kResent = std::uint64_t{1} << 63;  // FUSE_UNIQUE_RESEND
   const fuse_in_header header = header_of(request);
-  if ((header.unique & kResent) == 0) return false;
+  if (!is_resent(header)) return false;
   switch (header.opcode) {
     case FUSE_WRITE:  // the kernel may write a mapped page back at any time
       return (body_of<fuse_write_in>(request).write_flags & FUSE_WRITE_CACHE) == 0;

@@ -154,6 +154,9 @@ void Session::carry_out(fuse_buf& buffer, std::string_view request) {
   calls_.received(header, loop_.now());
   if (must_not_be_repeated(request)) return answer_raw(header.unique, EIO, {});
   if (header.opcode == FUSE_INIT && !is_replaying_init_) events_.on_ready(std::string(request));
+  // The dead worker may have taken the handle from the ledger. Too few writers would let a close skip its error.
+  if (header.opcode == FUSE_RELEASE && is_resent(header))
+    opened(header.nodeid, static_cast<int>(body_of<fuse_release_in>(request).flags));
   lock_waits_.received(request);
   root_.translate(header);
   fuse_session_process_buf(session_, &buffer);

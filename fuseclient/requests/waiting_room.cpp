@@ -71,7 +71,15 @@ bool WaitingRoom::stand_in(std::string_view request) {
 
 std::deque<std::string> WaitingRoom::leave() {
   std::deque<std::string> requests;
-  for (Waiting& waiting : std::exchange(waiting_, {})) requests.push_back(std::move(waiting.request));
+  for (Waiting& waiting : std::exchange(waiting_, {})) {
+    const fuse_in_header header = header_of(waiting.request);
+    // If the kernel has got the stand-in since it asked, it would drop the answer, and check the caller's rights by
+    // the stand-in (fs/fuse/inode.c, fuse_change_attributes()). After ESTALE it walks the path once more.
+    if (has_stand_in_ && header.opcode == FUSE_GETATTR)
+      answer_(header.unique, ESTALE, {});
+    else
+      requests.push_back(std::move(waiting.request));
+  }
   return requests;
 }
 

@@ -45,8 +45,7 @@ Task<Result<void>> Filesystem::mount(Ledger& ledger, bool waits) {
   MENDFS_CO_TRY(const bool is_heir, succession.read(ledger));
   if (is_heir) co_return co_await succession.take_over();
   if (!waits) co_return co_await mount();
-  co_await succession.begin_patiently();
-  co_return Result<void>{};
+  co_return co_await succession.begin_patiently();
 }
 
 std::vector<InodeNumber> Filesystem::written_files() const { return parts_->handles.written_files(); }

@@ -69,10 +69,12 @@ void Filesystem::Succession::lose_bytes(const File& file) {
   parts_.handles.cut_off(file);
 }
 
-Task<protocol::OpenSessionRequest::Answer> Filesystem::Succession::open_session(protocol::OpenSessionRequest request) {
+/// Fails only if this program is too old. Then the keeper tries the one that is installed.
+Task<Result<protocol::OpenSessionRequest::Answer>> Filesystem::Succession::open_session(
+    protocol::OpenSessionRequest request) {
   for (Retry retry(parts_.loop);;) {
     Result<protocol::OpenSessionRequest::Answer> answer = co_await parts_.meta.open_session(request);
-    if (answer) co_return std::move(*answer);
+    if (answer || answer.code() == ErrorCode::NotSupported) co_return answer;
     parts_.log.warn("calls wait, as the filesystem cannot be reached reason=\"{}\"", answer.error().message);
     // A session that has lapsed is refused. Any other one may be open, though no answer came.
     request.call.session = answer.code() == ErrorCode::Refused ? SessionId() : parts_.meta.session();
@@ -80,10 +82,11 @@ Task<protocol::OpenSessionRequest::Answer> Filesystem::Succession::open_session(
   }
 }
 
-Task<void> Filesystem::Succession::begin_patiently() {
+Task<Result<void>> Filesystem::Succession::begin_patiently() {
   protocol::OpenSessionRequest request = parts_.opening();
-  const protocol::OpenSessionRequest::Answer opened = co_await open_session(std::move(request));
+  MENDFS_CO_TRY(const auto opened, co_await open_session(std::move(request)));
   parts_.start(opened);
+  co_return Result<void>();
 }
 
 Task<Result<void>> Filesystem::Succession::take_over() {
@@ -92,7 +95,7 @@ Task<Result<void>> Filesystem::Succession::take_over() {
   request.addresses.clear();  // they may have changed, and must not make a new filesystem
   request.follows = before;
   if (parts_.note.is_handed_over) request.call.session = before;
-  const protocol::OpenSessionRequest::Answer opened = co_await open_session(std::move(request));
+  MENDFS_CO_TRY(const auto opened, co_await open_session(std::move(request)));
   if (opened.cluster != parts_.note.cluster)
     co_return Error{ErrorCode::Refused, "the metaserver has another filesystem than the one that was mounted"};
 

@@ -21,7 +21,7 @@ class Filesystem::Succession {
   /// Gives the ledger to the parts, with all that is in it. Returns whether there was a worker before.
   Result<bool> read(Ledger& ledger);
   /// For the first worker.
-  Task<void> begin_patiently();
+  Task<Result<void>> begin_patiently();
   /// For all others.
   Task<Result<void>> take_over();
 
@@ -31,7 +31,7 @@ class Filesystem::Succession {
   bool hand_over();
 
  private:
-  Task<protocol::OpenSessionRequest::Answer> open_session(protocol::OpenSessionRequest request);
+  Task<Result<protocol::OpenSessionRequest::Answer>> open_session(protocol::OpenSessionRequest request);
   Task<void> bury(SessionId dead);
   Task<bool> claim_locks_of(SessionId dead);
   Task<bool> is_open(SessionId dead);

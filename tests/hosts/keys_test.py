@@ -1,13 +1,15 @@
 """Hosts with the same key, with another one and with none."""
 
+import os
 import secrets
+import signal
 import subprocess
 import xmlrpc.client
 
 import host_cluster
 from cluster import BIN
 from host_cluster import DATA_PORT, META_PORT, HostScenario
-from processes import DEADLINE, eventually, http_status
+from processes import DEADLINE, eventually, http_status, workers_of
 
 OPEN_PORT = 9100
 # As a user of that host who has no key, and may not be able to read Python's modules.
@@ -58,6 +60,38 @@ class Keys(HostScenario):
         system.with_key = ["--key", other]
         system.start_dataserver(1)
         eventually(lambda: "it has another key" in system.status()["slots"][1].get("trouble", ""), "it is not known")
+
+    def test_the_next_worker_of_a_mount_has_the_last_good_key(self):
+        first = secrets.token_hex(32)
+        system = self.host_cluster(start=False, key=first)
+        system.start_servers()
+        host, folder = system.network["c"], system.directory / "keys"
+        for made in (folder, system.directory / "etc/mendfs"):
+            made.mkdir(parents=True)
+        host.run(["mount", "-t", "overlay", "none", "-o", f"lowerdir={system.directory}/etc:/etc", "/etc"])
+        host.run(["mount", "--bind", host.names, "/etc/hosts"])
+        host.run(["mount", "--bind", folder, "/etc/mendfs"])
+        default = system.key_file("keys/key", first)
+        system.with_key = []
+        mount = system.mount("c")
+        keeper = mount.process.pid
+
+        def works():
+            self.assertEqual(self.user(system, f"os.statvfs({str(mount.path)!r})").wait(), 0)
+        works()
+        for spoil in (default.unlink, lambda: default.write_text("mistyped"), lambda: default.chmod(0o644)):
+            spoil()
+            worker = mount.process.working_pid
+            os.kill(worker, signal.SIGKILL)
+            eventually(lambda worker=worker: set(workers_of(keeper)) - {worker}, "there is a new worker")
+            works()
+            # That worker follows the file once it is good again.
+            new = secrets.token_hex(32)
+            for name in ("key", "keys/key"):
+                system.key_file(name, new).chmod(0o600)
+            system.metaserver.kill()
+            system.metaserver.start()
+            works()
 
     def test_strangers_see_what_is_open_to_them(self):
         system = self.host_cluster(start=False, key=secrets.token_hex(32))

@@ -156,6 +156,19 @@ TEST_CASE("a lock outlives its worker, or its loss is an error", "[succession]")
   CHECK(mount.lock(*mount.filesystem, other) == client::LockOutcome::Granted);
 }
 
+TEST_CASE("the release of a lock tells of what an earlier worker has written under it", "[succession]") {
+  Workers mount;
+  REQUIRE(mount.lock(mount.fs(), mount.handle) == client::LockOutcome::Granted);
+  REQUIRE(mount.put(0, "written") == ErrorCode::Ok);
+  mount.deliver();
+  mount.change(GENERATE(false, true));
+  mount.world.run_for(5s);
+  const auto change_seen = [&] { return run(mount.world, mount.filesystem->get_attributes(mount.inode))->change; };
+  const std::uint64_t before = change_seen();
+  REQUIRE(run(mount.world, mount.fs().unlock(mount.inode, {}, {})).ok());
+  CHECK(change_seen() != before);
+}
+
 TEST_CASE("a lock stays, and only once, wherever the next worker dies too", "[succession]") {
   Workers mount;
   const client::HandleId other = run(mount.world, mount.filesystem->open(mount.inode, {}))->handle;

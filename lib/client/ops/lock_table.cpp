@@ -1,5 +1,6 @@
 #include "client/ops/lock_table.h"
 
+#include <limits>
 #include <utility>
 
 #include "base/assert.h"
@@ -79,7 +80,8 @@ void LockTable::save(const LockedFile& file, const HeldLocks& held) const {
 
 void LockTable::inherit(InodeNumber inode, const LocksNote& note) {
   const Locked file = find_or_add(inode);
-
+  // The worker before may have written under these locks, so the next release tells of a change.
+  file->changes_reported = std::numeric_limits<std::uint64_t>::max();
   for (const LocksNote::Taken& taken : note.taken) add_handle(file, taken.owner, taken.handle);
   // The locks of an owner that has no handle were about to be released.
   for (const protocol::FileLock& lock : note.locks)

@@ -56,6 +56,8 @@ Task<Result<protocol::OpenSessionRequest::Answer>> MetaClient::open_session(prot
       scope_.spawn(keep_session());
       co_return std::move(*answer);
     }
+    // Not Io, which may pass: this program will never be let in.
+    if (shut_out_) co_return Error{ErrorCode::NotSupported, shut_out_->message};
     const bool is_passing = reply.code() == ErrorCode::Unavailable || reply.code() == ErrorCode::OutcomeUnknown;
     // A last attempt that ran out of time says less than the answer before it, which names the dataserver that is
     // missing.

@@ -8,6 +8,7 @@ import pathlib
 import shutil
 import signal
 import subprocess
+import unittest
 import urllib.request
 
 import cluster
@@ -137,18 +138,32 @@ class Upgrades(WorkerScenario):
         self.assertIn("no mount", mend("upgrade", "mounts", system.directory).stderr)
         mount.unmount()
 
+    def upgrade_servers(self, system):
+        """Returns what runs `mend upgrade finish`."""
+        for server in system.servers:
+            server.command[0] = str(BIN / "next" / os.path.basename(server.command[0]))
+            server.restart()
+        command = [BIN / "next/mend", "upgrade", "finish", "--metaserver", str(system.metaserver.port)]
+        return lambda *words: subprocess.run([*command, *words], capture_output=True, text=True, timeout=DEADLINE)
+
+    def test_a_mount_that_is_shut_out_goes_on_with_the_installed_program_after_a_crash(self):
+        system = self.cluster(mount=False)
+        program = shutil.copy(BIN / "fuseclient", system.directory)
+        mount = self.mount_by(system, program)
+        finish = self.upgrade_servers(system)
+        eventually(lambda: finish("--force").returncode == 0, "the upgrade is finished")
+        self.assert_errno(errno.EIO, os.mkdir, mount.path / "folder")
+        os.rename(shutil.copy(BIN / "next/fuseclient", system.directory / "new"), program)
+        mount.kill_worker()
+        eventually(lambda: os.path.samefile(program, f"/proc/{mount.working_pid}/exe"), "the installed program runs")
+        (mount.path / "folder").mkdir()
+
     def test_a_mount_of_the_last_release_does_not_hold_up_the_finish_once_it_is_upgraded(self):
         system = self.cluster(mount=False)
         program = shutil.copy(BIN / "fuseclient", system.directory)
         mount = self.mount_by(system, program)
         user = self.ready_user(system, mount, IDLE_USER)
-        for server in system.servers:
-            server.command[0] = str(BIN / "next" / os.path.basename(server.command[0]))
-            server.restart()
-
-        def finish():
-            command = [BIN / "next/mend", "upgrade", "finish", "--metaserver", str(system.metaserver.port)]
-            return subprocess.run(command, capture_output=True, text=True, timeout=DEADLINE)
+        finish = self.upgrade_servers(system)
         eventually(lambda: f"{mount.path} runs" in finish().stderr, "the mount is too old")
         os.rename(shutil.copy(BIN / "next/fuseclient", system.directory / "new"), program)
         self.upgrade(mount)
@@ -253,6 +268,45 @@ except OSError as error:
         with open(system.mnt / "file", "w") as file:
             eventually(lambda: not fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB), "the lock is free")
 
+    def test_a_close_tells_of_lost_bytes_after_a_release_was_sent_again(self):
+        system = self.cluster(dataservers=2)
+        mount = system.mounts[0]
+        # The end of a mapping releases its file, and waits for nothing.
+        other = self.ready_user(system, mount, """
+import ctypes, mmap
+file = os.open("file", os.O_RDWR | os.O_CREAT)
+ctypes.CDLL(None).mmap(None, ctypes.c_size_t(4096), mmap.PROT_READ, mmap.MAP_PRIVATE, file, ctypes.c_long(0))
+os.close(file)
+say("mapped")
+input()
+""")
+        writer = self.ready_user(system, mount, """
+file = os.open("file", os.O_WRONLY)
+say("open")
+input()
+try:
+    os.write(file, b"lost")
+except OSError:
+    input()
+os.open("file", os.O_WRONLY)
+try:
+    os.close(file)
+except OSError as error:
+    say(str(error.errno))
+""")
+        system.dataserver(1).kill()
+        writer.tell("write")
+        eventually(lambda: "write blocked" in mount.log.read_text(), "the bytes are queued")
+        system.metaserver.kill()
+        mount.kill_worker()
+        other.signal(signal.SIGKILL)
+        other.wait()
+        self.assertTrue(self.user(system, f"os.statvfs({str(system.mnt)!r})").stands_still())
+        mount.kill_worker()
+        system.restart_servers()
+        writer.tell("close")
+        self.assertEqual((writer.wait(), writer.said()[-1]), (0, str(errno.EIO)))
+
     def test_a_keeper_whose_mount_is_gone_leaves_the_next_one_alone(self):
         system = self.cluster(mount=False)
         old = self.mount_by(system, BIN / "fuseclient")
@@ -303,6 +357,17 @@ class LateServers(WorkerScenario):
         self.assertIn("patient", os.listdir(system.mount().path / "lab"))
         mount.unmount()
         self.assertEqual(os.listdir(mount.path), [])
+
+    @unittest.skipUnless(os.geteuid() == 0, "only root can become somebody else")
+    def test_a_user_who_has_waited_is_not_judged_by_what_root_was_shown(self):
+        system = self.cluster(start=False)
+        system.directory.chmod(0o755)
+        mount = system.mount(options=["wait", "allow_other"])
+        user = self.user(system, f"os.setuid(65534)\nos.listdir({str(mount.path)!r})")
+        self.assertTrue(user.stands_still())
+        mount.path.stat()
+        system.restart_servers()
+        self.assertEqual(user.wait(), 0)
 
     def test_calls_and_the_mount_can_end_without_them(self):
         system = self.cluster(start=False)
