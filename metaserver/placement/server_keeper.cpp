@@ -197,7 +197,7 @@ Task<Result<void>> ServerKeeper::limit_copies(std::uint32_t server_count) {
 
 /// A new leader knows nothing yet of the disks. And one of `slots` may have died since its last heartbeat.
 Task<void> ServerKeeper::until_all_called(std::vector<Slot> slots) {
-  const Time asked = leading_.loop.now();
+  Time asked = leading_.loop.now();
   // A call may go through another dataserver first, and then directly.
   const Time deadline = asked + 2 * timing::kHeartbeatTimeout + timing::kHeartbeatEvery;
   const auto is_known = [&](Slot slot) {
@@ -205,11 +205,15 @@ Task<void> ServerKeeper::until_all_called(std::vector<Slot> slots) {
     const bool is_doubted = view.reachable && view.answered <= asked && std::ranges::count(slots, slot) > 0;
     return view.was_called() && !is_doubted;
   };
-  heartbeats_.look_now();
-  while (leading_.loop.now() < deadline) {
+  const auto are_all_known = [&] {
     const Result<SharedRing> ring = leading_.map.state();
-    if (!ring.ok() || !*ring || std::ranges::all_of((*ring)->holders(), is_known)) co_return;
-    co_await sleep_for(leading_.loop, kLookAtCallsEvery);
+    return !ring.ok() || !*ring || std::ranges::all_of((*ring)->holders(), is_known);
+  };
+  // The first answer may have been on its way already. Only the second one shows that its sender is still alive.
+  for (int round = 0; round < 2; ++round) {
+    asked = leading_.loop.now();
+    heartbeats_.call_all_now();
+    while (leading_.loop.now() < deadline && !are_all_known()) co_await sleep_for(leading_.loop, kLookAtCallsEvery);
   }
 }
 

@@ -109,6 +109,23 @@ TEST_CASE("nor does a new leader wait, whose first call to it is not over yet", 
   CHECK(scenario.world.run_until([&] { return cluster.lists().ranges_of(1).empty(); }, 60s));
 }
 
+TEST_CASE("nor does anybody wait for a dead dataserver whose last answer is still on its way", "[drain]") {
+  Scenario scenario(1, 3);
+  Cluster& cluster = scenario.cluster;
+  scenario.make_synced("file", 'a');
+  // An answer is then on its way at one of these moments at least.
+  scenario.world.network().clog(cluster.data(1).id(), cluster.meta().id(), 800ms);
+  scenario.world.run_for(GENERATE(3000ms, 3500ms));
+  cluster.data(1).power_cut();
+  cluster.retire(1);
+  scenario.human.drain(1);
+  // The others then wait for what it had, until it is given up.
+  for (const Slot slot : {0U, 2U}) cluster.data(slot).power_cut();
+  cluster.start_all();
+  REQUIRE(scenario.world.run_until([&] { return cluster.lists().ranges_of(1).empty() && cluster.healthy(); }, 120s));
+  CHECK(scenario.read("file") == std::string(kSize, 'a'));
+}
+
 TEST_CASE("a dataserver may leave once no file has as many copies as there are dataservers", "[drain]") {
   Scenario scenario(1, 4);
   scenario.keep(4);
