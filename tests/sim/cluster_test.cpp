@@ -46,14 +46,6 @@ void print_rare_branches() {
     fmt::print("{:9} reached: {}\n", branch->is_reached ? 1 : 0, branch->name);
 }
 
-/// A change of the product can move a seed away from its case. Then the test needs another one, which scripts/sim
-/// names beside the excuse.
-void check_seed_needs(std::uint64_t seed, const std::string& excuse) {
-  const Outcome outcome = simulate(seed);
-  CHECK(outcome.failure == "");
-  CHECK(outcome.excused.contains(excuse));
-}
-
 }  // namespace
 
 TEST_CASE("a cluster under faults loses nothing it acknowledged and mends itself", "[seeds]") {
@@ -124,23 +116,11 @@ TEST_CASE("a dataserver whose replica sets have used up its spare file serves ag
   CHECK(files.read("kept") == bytes);
 }
 
-TEST_CASE("a file may count as deleted if all its dataservers were wiped") {
-  check_seed_needs(770000507, "a restored file counts as deleted after its whole ring was wiped");
-}
-
-TEST_CASE("an fsync may fail if the only holder has lost its index and left") {
-  check_seed_needs(157829967000243, "fsync says EIO after the last holder lost its index and left");
-}
-
 // They fill disks with layers, fail disks, drain without space, and restore slowly.
 TEST_CASE("seeds with hard shapes pass") {
   const auto seed = GENERATE(as<std::uint64_t>{}, 598357617002370, 844894535001847, 844894535002919, 161684175001416);
   CAPTURE(seed);
   CHECK(simulate(seed).failure == "");
-}
-
-TEST_CASE("the way back may leave an orphan of what was written to a file that only a snapshot has") {
-  check_seed_needs(161684175001742, "the way back may leave an orphan beside a snapshot");
 }
 
 TEST_CASE("the way back works after a wrong checkpoint has brought a drained dataserver back") {

@@ -131,4 +131,33 @@ TEST_CASE_METHOD(CompactedStores, "the others serve while a dataserver builds it
   CHECK(world.run_until([&] { return cluster.healthy(); }, 60s));
 }
 
+// fault-model.md: "That mount's next fsync of its earlier writes may return EIO although the bytes are there."
+TEST_CASE("an fsync fails once if the only holder has lost its index and left unasked", "[lost_index]") {
+  const bool loses_index = GENERATE(false, true);
+  const bool is_asked = GENERATE(false, true);
+  CAPTURE(loses_index, is_asked);
+  SmallFiles files(1, 2, {.copy_count = 1, .write_min = 1});
+  SimWorld& world = files.world;
+  SimProcess& machine = files.cluster.new_client();
+  files.filesystem = files.mount(machine);
+  const client::HandleId handle = files.make("file");
+  const auto sync = [&] { return run(world, files.filesystem->fsync(handle, false)); };
+  files.write(handle, 'a');
+  REQUIRE(run(world, files.filesystem->flush(handle)).ok());
+
+  SimProcess& holder = files.cluster.data(1);
+  if (!is_asked) world.network().block_both_ways(machine.id(), holder.id());
+  holder.kill();
+  if (loses_index) REQUIRE(holder.kv().destroy(store::kIndexName).ok());
+  files.cluster.start(holder);
+  REQUIRE(world.run_until([&] { return files.cluster.healthy(); }, 60s));
+  if (is_asked) CHECK(sync().ok());
+  files.human.drain(1);
+  REQUIRE(world.run_until([&] { return files.cluster.lists().ranges_of(1).empty(); }, 60s));
+
+  if (loses_index && !is_asked) CHECK(sync().code() == ErrorCode::Io);
+  CHECK(sync().ok());
+  CHECK(files.read("file") == std::string(SmallFiles::kSize, 'a'));
+}
+
 }  // namespace mendfs::sim::lost_index_test

@@ -148,6 +148,14 @@ struct Restores : Histories {
     story += "census; ";
     REQUIRE(run(world, take_census(cluster.new_client().env(), cluster)) == "");
   }
+  /// Takes a census, and answers the bytes of each.
+  std::vector<std::string> find_orphans() {
+    census();
+    std::vector<std::string> orphans;
+    for (const auto& [path, file] : picture())
+      if (path.find("/lost+found/") != std::string::npos) orphans.push_back(file.bytes);
+    return orphans;
+  }
   bool is_refused(const std::string& checkpoint) {
     return attempt_call("checkpoint.restore", {rpc::Value(checkpoint)}).code() == ErrorCode::Refused;
   }
@@ -364,11 +372,7 @@ TEST_CASE_METHOD(Restores, "a file that was made between two restores is among t
   put("between", "new bytes");
   go_to(saved);
   CHECK(accept());
-  census();
-  const Picture found = picture();
-  CHECK(std::ranges::count_if(found, [](const auto& entry) {
-          return entry.first.find("/lost+found/") != std::string::npos && entry.second.bytes == "new bytes";
-        }) == 1);
+  CHECK(std::ranges::count(find_orphans(), "new bytes") == 1);
 }
 
 TEST_CASE_METHOD(Restores, "an accepted way back gives up the checkpoints of the wrong way", "[way_back]") {
@@ -437,6 +441,24 @@ TEST_CASE_METHOD(Restores, "nor does a write to a file that only the snapshot ha
   change("base", 10, "between");
   go_to(saved);
   CHECK(frozen("tuesday/base") == base);
+}
+
+// backup.md: "what was written in between to a file that now only a snapshot has" becomes an orphan.
+TEST_CASE_METHOD(Restores, "the way back leaves an orphan of a write to a file that only a snapshot has",
+                 "[way_back]") {
+  const bool is_deleted = GENERATE(false, true);
+  const std::string wrong = make_checkpoint();
+  REQUIRE(take("tuesday"));
+  if (is_deleted) remove("base");
+  world.run_for(20s);
+  const std::string saved = go_to(wrong);
+  const std::string between(kSize, 'B');
+  change("base", 0, between);
+  go_to(saved);
+  CHECK(accept());
+  CHECK(find_orphans() == std::vector<std::string>(is_deleted ? 1 : 0, between));
+  CHECK(frozen("tuesday/base") == base);
+  if (!is_deleted) CHECK(content("base") == between);
 }
 
 TEST_CASE_METHOD(Restores, "a snapshot outlives the orphan that a wrong restore has left", "[way_back]") {
@@ -898,6 +920,44 @@ TEST_CASE_METHOD(Restores, "a restore finds a migrated file although its old dat
   rebuild(0);
   go_to(checkpoint);
   CHECK(in_short(content("file")) == in_short(base));
+}
+
+// backup.md: "If all its dataservers have lost their disks, nobody knows either whether it was migrated".
+TEST_CASE_METHOD(Restores, "a migrated file counts as deleted if all its dataservers were wiped", "[way_back]") {
+  migrate_all(true);
+  const Range former = range_at(0, attributes("base").layout.ring);
+  const std::string checkpoint = make_checkpoint();
+  migrate_all(false);
+  REQUIRE(world.run_until([&] { return cluster.lists().has_ended(former); }, 120s));
+  const auto lose_disks = [&](Slot count) {
+    const HolderTable table = cluster.lists();
+    for (Slot slot = 0; slot < count; ++slot) {
+      cluster.data(slot).kill();
+      cluster.data(slot).wipe();
+    }
+    cluster.start_all();
+    world.run_for(30s);
+    // It is refused where a copy is left.
+    for (const auto& [range, list] : table.lists())
+      (void)attempt_call("ring.declare_lost", {rpc::Value(static_cast<std::uint32_t>(range))});
+    REQUIRE(world.run_until([&] { return cluster.healthy(); }, 120s));
+  };
+  SECTION("and the log names it") {
+    lose_disks(cluster.slot_count());
+    go_to(checkpoint);
+    CHECK(find("/base").code() == ErrorCode::NotFound);
+    CHECK(cluster.meta().log().contains("its data is gone path=/base"));
+  }
+  SECTION("but not if one of them is left") {
+    lose_disks(cluster.slot_count() - 1);
+    go_to(checkpoint);
+    CHECK(attributes("base").size == kSize);
+  }
+  SECTION("nor under a checkpoint from after the loss") {
+    lose_disks(cluster.slot_count());
+    go_to(make_checkpoint());
+    CHECK(content("base") == kUnreadable);
+  }
 }
 
 TEST_CASE_METHOD(Restores, "no checkpoint is restored over a recovery that has not ended", "[way_back]") {
