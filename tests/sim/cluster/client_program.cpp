@@ -59,7 +59,7 @@ Inheritance WriterProgram::die(bool may_have_delivered) {
 
 Task<void> WriterProgram::live(WriterProgram* self) {
   client::Options mount = self->mount_;
-  if (self->options_.changes_workers) {
+  if (self->options_.changes_workers()) {
     (void)co_await self->kept_.emplace(self->env_, std::move(mount)).start_worker();
     self->filesystem_ = &self->kept_->filesystem();
   } else {

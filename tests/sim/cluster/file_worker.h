@@ -27,9 +27,12 @@ struct WorkerOptions {
   bool unlinks = false;
   bool clones = false;
   bool punches = false;
-  /// The worker of its mount is upgraded or killed now and then.
-  bool changes_workers = false;
+  /// The worker of its mount is killed, or upgraded, now and then.
+  bool kills_workers = false;
+  bool upgrades_workers = false;
   Duration pause_max = std::chrono::milliseconds(200);
+
+  bool changes_workers() const { return kills_workers || upgrades_workers; }
 };
 
 /// Files that a dead worker left, and what its mount called itself.
@@ -47,7 +50,7 @@ class FileWorker {
   FileWorker& operator=(const FileWorker&) = delete;
 
   /// Ends after its operations, with all files closed, or at the first failure.
-  /// `kept`: the mount, with WorkerOptions::changes_workers.
+  /// `kept`: the mount, with WorkerOptions::changes_workers().
   Task<void> run(Inheritance inheritance, KeptMount* kept = nullptr);
   bool finished() const { return finished_; }
   std::uint32_t operations_left() const { return operations_left_; }
@@ -84,6 +87,9 @@ class FileWorker {
   Task<bool> fill_clone(Uuid offer, protocol::Attributes source, Mine& target);
   Task<bool> take_over(Journal::File* file);
   Task<bool> change_worker(KeptMount& kept);
+  Task<bool> kill_worker_in_call(KeptMount& kept, Mine& mine);
+  Task<bool> kill_worker(KeptMount& kept);
+  Task<bool> start_next_worker(KeptMount& kept);
   Task<bool> open_after_loss(Mine& mine);
   Task<bool> step(Mine& mine);
   Task<bool> step_of(Mine& mine);

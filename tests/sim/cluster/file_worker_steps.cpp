@@ -282,7 +282,7 @@ Task<bool> FileWorker::open(Mine& mine) {
   flags.write = true;
   Result<client::Opened> opened = co_await filesystem_.open(mine.file->inode, flags);
   // A kernel looks the name up, and tries again.
-  if (options_.changes_workers && opened.code() == ErrorCode::StaleHandle)
+  if (options_.changes_workers() && opened.code() == ErrorCode::StaleHandle)
     opened = co_await filesystem_.open_found(mine.file->inode, flags);
   if (!opened.ok()) co_return failed(mine, "open", opened.error());
   mine.handle = opened->handle;

@@ -9,17 +9,52 @@ namespace mendfs::sim {
 
 Task<bool> FileWorker::change_worker(KeptMount& kept) {
   co_await sleep_for(loop_, std::chrono::microseconds(random_.below(random_.one_in(2) ? 3'000 : 100'000)));
-  if (random_.one_in(2)) {
-    begin("upgrading the mount");
-    const bool has_handed_over = co_await kept.hand_over();
-    if (!has_handed_over) co_return true;
-  } else {
-    begin("killing the worker of the mount");
-    const auto is_cutting_off = [this](const Mine& mine) { return may_have_given_up(mine); };
-    has_lost_queue_ = filesystem_.counters().bytes_queued > 0 || std::ranges::any_of(mine_, is_cutting_off);
+  if (options_.kills_workers && (!options_.upgrades_workers || random_.one_in(2))) {
+    if (random_.one_in(2)) co_return co_await kill_worker(kept);
+    co_return co_await kill_worker_in_call(kept, mine_[random_.below(mine_.size())]);
   }
-  if (random_.one_in(4)) {
+  begin("upgrading the mount");
+  const bool has_handed_over = co_await kept.hand_over();
+  if (!has_handed_over) co_return true;
+  ++journal_.worker_upgrades;
+  co_return co_await start_next_worker(kept);
+}
+
+/// In one that changes nothing, so the kernel sends it to the next worker again.
+Task<bool> FileWorker::kill_worker_in_call(KeptMount& kept, Mine& mine) {
+  const auto is_known = [&mine] {
+    return !mine.gone && !mine.lost_bytes && !mine.file->in_doubt && !mine.file->growth_in_doubt;
+  };
+  if (!is_known()) co_return co_await kill_worker(kept);
+  const std::uint64_t kind = random_.below(4);
+  const auto call = [&] {
+    if (kind == 0) return read(mine);
+    return kind == 1 ? flush(mine) : sync(mine);
+  };
+  std::optional<bool> answer;
+  Scope scope;
+  scope.spawn(detail::keep_result(call(), &answer));
+  co_await sleep_for(loop_, std::chrono::microseconds(random_.below(random_.one_in(2) ? 300 : 3'000)));
+  scope.cancel_all();
+  if (!answer.value_or(true)) co_return false;
+  const bool goes_on = co_await kill_worker(kept);
+  if (!goes_on || answer.has_value() || !is_known()) co_return goes_on;
+  begin("repeating its call");
+  co_return co_await call();
+}
+
+Task<bool> FileWorker::kill_worker(KeptMount& kept) {
+  begin("killing the worker of the mount");
+  ++journal_.worker_kills;
+  const auto is_cutting_off = [this](const Mine& mine) { return may_have_given_up(mine); };
+  has_lost_queue_ = filesystem_.counters().bytes_queued > 0 || std::ranges::any_of(mine_, is_cutting_off);
+  return start_next_worker(kept);
+}
+
+Task<bool> FileWorker::start_next_worker(KeptMount& kept) {
+  if (options_.kills_workers && random_.one_in(4)) {
     // The next one dies too, while it takes over.
+    ++journal_.worker_kills;
     std::optional<Result<void>> unheard;
     Scope scope;
     scope.spawn(detail::keep_result(kept.start_worker(), &unheard));

@@ -185,6 +185,8 @@ struct Journal {
   std::uint64_t unlinks = 0;
   std::uint64_t clones = 0;
   std::uint64_t punches = 0;
+  std::uint64_t worker_kills = 0;
+  std::uint64_t worker_upgrades = 0;
   std::uint64_t full_disks = 0;
   std::uint64_t holes = 0;  // found in files
 

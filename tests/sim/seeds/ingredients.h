@@ -97,6 +97,9 @@ enum class Ingredient {
   RecoverMeta,
   AcceptOldMetadata,
   Rescue,
+  // A FileWorker does these to its mount.
+  KillWorker,
+  UpgradeWorker,
   kCount,
 };
 constexpr std::size_t kIngredientCount = static_cast<std::size_t>(Ingredient::kCount);
@@ -182,7 +185,9 @@ constexpr auto kIngredientNames = std::to_array<std::string_view>({"shared write
                                                                    "export",
                                                                    "recover meta",
                                                                    "accept old metadata",
-                                                                   "lose all metadata"});
+                                                                   "lose all metadata",
+                                                                   "kill worker",
+                                                                   "upgrade worker"});
 static_assert(kIngredientNames.size() == kIngredientCount);
 
 class Ingredients {

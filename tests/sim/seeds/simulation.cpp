@@ -178,7 +178,8 @@ class Run {
     options.unlinks = shape_.has(Ingredient::OpenUnlinked);
     options.clones = shape_.has(Ingredient::Clones);
     options.punches = shape_.has(Ingredient::Holes);
-    options.changes_workers = shape_.has(Ingredient::KillClient);
+    options.kills_workers = shape_.has(Ingredient::KillWorker);
+    options.upgrades_workers = shape_.has(Ingredient::UpgradeWorker);
     if (shape_.has(Ingredient::LargeFiles)) options.file_size_max *= shape_.is_full ? 2 : 4;
     if (shape_.has(Ingredient::LongAbsences)) options.pause_max *= kLongRunFactor;
     users_.start(options, shape_.has(Ingredient::Names));
@@ -207,6 +208,8 @@ class Run {
     all.set(Ingredient::OpenUnlinked, journal_.unlinks > 0);
     all.set(Ingredient::Clones, journal_.clones > 0);
     all.set(Ingredient::Holes, journal_.punches > 0);
+    all.set(Ingredient::KillWorker, journal_.worker_kills > 0);
+    all.set(Ingredient::UpgradeWorker, journal_.worker_upgrades > 0);
     all.set(Ingredient::Trash, undoer_ && undoer_->restored_count() > 0);
     all.set(Ingredient::ShortTrash,
             undoer_ && shape_.has(Ingredient::ShortTrash) && journal_.unlinks + users_.names().changes > 0);
