@@ -9,6 +9,21 @@
 #include "dataserver/store/store_parts.h"
 
 namespace mendfs::dataserver {
+namespace {
+
+Task<Result<void>> empty_folder(Disk* disk, const char* folder) {
+  const Result<std::vector<DirectoryEntry>> files = disk->list(folder);
+  if (files.code() == ErrorCode::NotFound) co_return Result<void>();
+  if (!files.ok()) co_return files.error();
+  for (const DirectoryEntry& file : *files) {
+    const std::string name = std::string(folder) + "/" + file.name;
+    Result<void> removed = co_await disk->remove(name);
+    if (!removed.ok() && removed.code() != ErrorCode::NotFound) co_return removed;
+  }
+  co_return co_await disk->sync_directory(folder);
+}
+
+}  // namespace
 
 bool is_to_be_renewed(Disk& disk, const store::Superblock& superblock) {
   if (!has_left(superblock) || !superblock.ranges.empty()) return false;
@@ -19,12 +34,9 @@ bool is_to_be_renewed(Disk& disk, const store::Superblock& superblock) {
 
 Task<Result<void>> empty_store(Env& env, Generation generation) {
   MENDFS_CO_TRY_VOID(env.kv.destroy(store::kIndexName));
-  MENDFS_CO_TRY(const std::vector<DirectoryEntry> segments, env.disk.list("segments"));
-  for (const DirectoryEntry& segment : segments) {
-    const std::string name = "segments/" + segment.name;
-    MENDFS_CO_TRY_VOID(co_await env.disk.remove(name));
-  }
-  MENDFS_CO_TRY_VOID(co_await env.disk.sync_directory("segments"));
+  MENDFS_CO_TRY_VOID(co_await empty_folder(&env.disk, "segments"));
+  // The store may have been closed while it deleted its rescue copies.
+  MENDFS_CO_TRY_VOID(co_await empty_folder(&env.disk, "metadata"));
   std::vector<std::string> names{"inventory", "scrub", "events", "superblock.2", "superblock.1"};
   names.push_back(store::renewal_name(generation));
   for (const std::string& name : names) {
