@@ -105,7 +105,10 @@ Body apply_body(Context& context, const RaiseLevel& command) {
 }
 
 Body apply_body(Context& context, const AcceptLoss& command) {
-  context.state.put_record(keys::accepted_loss(), AcceptedLoss{command.told, context.epoch});
+  MENDFS_TRY(const std::optional<AcceptedLoss> before, context.state.get_record<AcceptedLoss>(keys::accepted_loss()));
+  // A late dataserver undoes nothing that was done since the restore, such as resuming the shares.
+  const std::uint64_t epoch = command.is_late && before && level_in_use() >= 18 ? before->epoch : context.epoch;
+  context.state.put_record(keys::accepted_loss(), AcceptedLoss{command.told, epoch});
   if (command.is_late) return done();
   MENDFS_TRY_VOID(pause_census(context));
   if (level_in_use() >= 18) {

@@ -186,5 +186,19 @@ TEST_CASE_METHOD(NamespaceFixture, "cuts tell whether they came after a loss, bu
   }
 }
 
+TEST_CASE_METHOD(NamespaceFixture, "a late dataserver is no further restore", "[namespace]") {
+  const AtLevel logged_at(18);
+  const std::uint64_t restored = ++epoch;
+  apply(BeginEpoch{.start = {1, 2}, .level = 18});
+  apply(AcceptLoss{.told = 100});
+  ++epoch;
+  apply(StartEpoch{});
+  apply(AcceptLoss{.told = 200, .is_late = true});
+  CHECK(names->accepted_loss()->told == 200);
+  CHECK(names->accepted_loss()->epoch == restored);
+  apply(AcceptLoss{.told = 300});
+  CHECK(names->accepted_loss()->epoch == epoch);
+}
+
 }  // namespace
 }  // namespace mendfs::metaserver
