@@ -55,6 +55,8 @@ Task<Result<Progress>> RescueCopier::step() {
   LogIndex sent = leading_.member.applied();
   for (auto& [slot, sender] : senders_) {
     sent = std::min(sent, sender.needs_after());
+    if (const std::string why = ring->leaving.contains(slot) ? why_to_stay(slot) : ""; !why.empty())
+      progress.waits_for = fmt::format("dataserver {} cannot leave yet: {}", slot, why);
     if (!answers(slot)) continue;
     if (counts_as_safe(slot)) current_at_ = std::max(current_at_, sender.current_at());
     const protocol::HeartbeatReply& heard = *leading_.map.watch()->view(slot).last;
@@ -70,8 +72,6 @@ Task<Result<Progress>> RescueCopier::step() {
     }
     // A copy that is given up may take the room that a new one needs.
     if (are_all_current || !sender.trouble().empty()) orders.given_up_below = given_up_below(sender);
-    if (const std::string why = ring->leaving.contains(slot) ? why_to_stay(slot) : ""; !why.empty())
-      progress.waits_for = fmt::format("dataserver {} cannot leave yet: {}", slot, why);
     sender.work(orders, heard.start_id);
   }
   leading_.member.tail().forget_through(sent);
@@ -116,9 +116,15 @@ std::optional<protocol::RescueCopy> RescueCopier::newest_undone() const {
 
 std::string RescueCopier::why_to_stay(Slot slot) const {
   const Result<SharedRing> ring = leading_.map.state();
-  if (!ring.ok() || leading_.names.level() < protocol::kRescueSince || !answers(slot)) return {};
+  if (!ring.ok() || leading_.names.level() < protocol::kRescueSince) return {};
   const auto found = senders_.find(slot);
-  if (found == senders_.end() || !found->second.was_listed()) return "it has not said which rescue copies it has";
+  if (found == senders_.end() || !found->second.was_listed()) {
+    if (answers(slot)) return "it has not said which rescue copies it has";
+    // It may only be restarting, and would delete its copies when it is back.
+    if (!gate_.is_closed()) return {};
+    return "it does not answer, and may have the last rescue copy from before a restore. Start it. If it is gone for "
+           "good, and the restore was the right one: `mend checkpoint accept`";
+  }
   const auto one_that_stays = [&](const auto& fits) {
     return std::ranges::any_of(senders_, [&](const auto& one) {
       return !(*ring)->leaving.contains(one.first) && answers(one.first) && fits(one.first, one.second);
@@ -130,9 +136,12 @@ std::string RescueCopier::why_to_stay(Slot slot) const {
         return its.end.start == copy.end.start && its.end.index >= copy.end.index;
       });
     };
-    if (copy.end.epoch >= given_up_below(found->second) && !one_that_stays(has_as_much))
+    if (copy.end.epoch < given_up_below(found->second) || one_that_stays(has_as_much)) continue;
+    if (gate_.is_closed())
       return "it has the last rescue copy from before a restore, which stays for 7 days or until `mend checkpoint "
              "accept`";
+    return "it has the last rescue copy from before an old directory was put back, which stays for 7 days. To give it "
+           "up sooner, see \"Restore from the dataservers\" in backup.md";
   }
   const auto has_one = [this](Slot other, const RescueSender&) { return is_current(other); };
   if (is_current(slot) && !one_that_stays(has_one))

@@ -267,6 +267,68 @@ TEST_CASE_METHOD(Lab, "neither a blank nor an old metaserver replaces a rescue c
   CHECK(has_all(good) == is_noticed);
 }
 
+/// The dataservers that have the copy with an undone change are drained.
+struct Undone : Lab {
+  Undone() : human(cluster) {
+    cluster.hold_after_restore(1h);
+    world.run_for(30s);
+    const SimProcess::Backup old = cluster.meta().back_up();
+    REQUIRE(run(world, make_path(*filesystem, "/folder", S_IFDIR | 0755)).ok());
+    world.run_for(kPromised);
+    good = all_files(".export");
+    filesystem.reset();
+    cluster.meta().kill();
+    cut_power_of_dataservers();
+    cluster.meta().put_back(old);
+    cluster.start_all();
+    world.run_for(10s);
+    human.add(Seats(2));
+    REQUIRE(world.run_until([&] { return !human.is_busy(); }, 20s));
+    human.drain({0, 1, 2});
+    world.run_for(1min);
+  }
+  void restore_present() {
+    const std::string checkpoint = *ask("checkpoint.create")->get<std::string>();
+    REQUIRE(cluster.meta().disk().make_directory("checkpoints/" + checkpoint).ok());
+    REQUIRE(ask("checkpoint.restore", {rpc::Value(checkpoint)}).ok());
+    start_anew();
+    world.run_for(5s);
+  }
+  bool drain_ends_by_accepting() {
+    return ask("checkpoint.accept").ok() && world.run_until([&] { return !human.is_busy(); }, kSettlesWithin);
+  }
+
+  Operator human;
+  Names good;
+};
+
+TEST_CASE_METHOD(Undone, "the copy from before an old directory is given up as status says", "[rescue]") {
+  CHECK_THAT(all_advice(), Contains("cannot leave yet") && Contains("make a checkpoint, restore that, and accept") &&
+                               !Contains("mend checkpoint accept"));
+  restore_present();
+  CHECK(drain_ends_by_accepting());
+  world.run_for(5s);
+  CHECK_THAT(all_advice(), !Contains("--copy"));
+}
+
+TEST_CASE_METHOD(Undone, "a drain waits for an undone rescue copy while its dataserver is silent", "[rescue]") {
+  restore_present();
+  for (Slot slot = 0; slot < 3; ++slot) cluster.data(slot).kill();
+  const bool has_new_leader = GENERATE(false, true);
+  if (has_new_leader) {
+    cluster.meta().kill();
+    cluster.start(cluster.meta());
+  }
+  world.run_for(1min);
+  CHECK_THAT(all_advice(), Contains("the last rescue copy from before a restore"));
+  SECTION("it comes back") {
+    cluster.start_all();
+    world.run_for(10s);
+    CHECK(has_all(good));
+  }
+  SECTION("it is dead") { CHECK(drain_ends_by_accepting()); }
+}
+
 TEST_CASE_METHOD(Lab, "no rescue copy has a change that a power cut takes back", "[rescue]") {
   const std::string log = *files_on(0, ".log").begin();
   const std::optional<std::string> before = cluster.data(0).disk().content(log);
