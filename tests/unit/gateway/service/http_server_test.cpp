@@ -38,7 +38,7 @@ Answer throw_later(Loop* loop) {
   throw std::out_of_range("too far");
 }
 
-Task<Result<protocol::UserTable>> no_users(std::string) { co_return protocol::UserTable{"0-0", std::nullopt}; }
+Task<Result<protocol::UserTable>> no_users(std::string) { co_return protocol::UserTable{"0-0", std::nullopt, {}, {}}; }
 
 struct SmallSite {
   SmallSite() {

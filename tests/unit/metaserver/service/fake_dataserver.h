@@ -14,6 +14,7 @@
 #include "protocol/control/known_cuts.h"
 #include "protocol/control/known_ring.h"
 #include "protocol/control/leader.h"
+#include "protocol/control/rescue.h"
 #include "rpc/method_table.h"
 #include "tests/sim/world/world.h"
 
@@ -50,6 +51,8 @@ class FakeDataserver : public ConnectionHandler {
     add<protocol::ExtentsRequest>([this](const protocol::ExtentsRequest& request) { return extents_of(request); });
     add<protocol::KnownCutsRequest>([this](const protocol::KnownCutsRequest& request) { return known(request); });
     add<protocol::KnownRingRequest>([this](const protocol::KnownRingRequest& request) { return known_ring(request); });
+    add<protocol::ListRescueRequest>(
+        [](const protocol::ListRescueRequest&) -> Result<protocol::RescueCopies> { return protocol::RescueCopies{}; });
     listener_ = std::move(*env.network.listen(address, *this));
   }
 
