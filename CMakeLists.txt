@@ -178,7 +178,7 @@ mendfs_library(fuse fuseclient LAYERS system requests keeper
   DEPENDS mendfs_client mendfs_cli mendfs_posix PkgConfig::fuse3)
 mendfs_library(corrupt corrupt DEPENDS mendfs_protocol mendfs_cli nlohmann_json::nlohmann_json)
 mendfs_library(mend mend LAYERS base files cluster setup host
-  DEPENDS mendfs_protocol mendfs_store mendfs_cli mendfs_posix nlohmann_json::nlohmann_json)
+  DEPENDS mendfs_protocol mendfs_raft mendfs_store mendfs_cli mendfs_posix nlohmann_json::nlohmann_json)
 mendfs_library(http gateway/http DEPENDS mendfs_env Boost::headers EXPAT::EXPAT)
 mendfs_library(files gateway/files DEPENDS mendfs_client mendfs_http)
 mendfs_library(s3 gateway/s3 LAYERS wire store service DEPENDS mendfs_files OpenSSL::Crypto ${ISAL_LIBRARY})

@@ -19,6 +19,8 @@
 #include "mend/cluster/meta_text.h"
 #include "mend/host/this_host.h"
 #include "mend/host/tokens.h"
+#include "metaserver/raft/founding.h"
+#include "protocol/control/control_call.h"
 #include "protocol/meta/session.h"
 #include "rpc/xml.h"
 
@@ -55,6 +57,26 @@ Task<void> ask_members_for_hosts(Servers* servers, ClusterView* view) {
       if (told.address == member.address && told.report) member.host = told.report->server.host();
 }
 
+Task<Result<raft::Introduction>> introduction_of(Servers* servers, Address metaserver) {
+  std::vector<rpc::Value> parameters;
+  parameters.emplace_back(rpc::Bytes{pack(raft::IntroduceRequest())});
+  MENDFS_CO_TRY(
+      const rpc::Value answer,
+      co_await servers->ask_server(std::move(metaserver), raft::IntroduceRequest::kMethod, std::move(parameters)));
+  const auto* packed = answer.get<rpc::Bytes>();
+  co_return protocol::unpack_control_reply<raft::IntroduceRequest>(packed != nullptr ? packed->bytes : std::string());
+}
+
+/// A restore or a recovery begins a new group. Returns false if that cannot be told.
+Task<bool> is_of_former_group(Servers* servers, const ClusterView* view, Address metaserver) {
+  const auto leader = std::ranges::find_if(view->members, &ClusterView::Metaserver::leads);
+  if (leader == view->members.end()) co_return false;
+  const Result<raft::Introduction> present = co_await introduction_of(servers, leader->address);
+  const Result<raft::Introduction> other = co_await introduction_of(servers, std::move(metaserver));
+  co_return present.ok() && present->hears_leader&& other.ok() && !other->group.is_zero() &&
+      other->group != present->group;
+}
+
 Task<void> find_spares(Servers* servers, ClusterView* view) {
   std::vector<Address> candidates;
   std::vector<Task<Result<rpc::Value>>> questions;
@@ -73,7 +95,9 @@ Task<void> find_spares(Servers* servers, ClusterView* view) {
     if (!told.ok() || told->leads) continue;
     // A spare has a blank directory, or was a member before.
     const std::string& filesystem = told->cluster;
-    if (filesystem.empty() || filesystem == view->filesystem) view->spares.push_back(candidates[i]);
+    if (!filesystem.empty() && filesystem != view->filesystem) continue;
+    const bool is_outdated = co_await is_of_former_group(servers, view, candidates[i]);
+    (is_outdated ? view->outdated : view->spares).push_back(candidates[i]);
   }
 }
 
@@ -261,6 +285,11 @@ Task<void> ask_other_metaservers(Servers* servers, ClusterView* view, std::strin
   for (std::size_t i = 0; i < others.size(); ++i) {
     const auto group = rpc::from_answer<answers::GroupMembers>(told[2 * i]);
     const auto rescue = rpc::from_answer<answers::RescueProgress>(told[2 * i + 1]);
+    if (group.ok() || rescue.ok()) {
+      // A former name of this host may still lead to it.
+      const Result<raft::Introduction> met = co_await introduction_of(servers, others[i]);
+      if (met.ok() && met->address == to_string(Address{own, kMetaserverPort})) continue;
+    }
     if (rescue.ok() && (rescue->state == "fetching" || rescue->state == "restoring"))
       view->restoring_host = others[i].host;
     const auto member = std::ranges::find(view->members, others[i], &ClusterView::Metaserver::address);

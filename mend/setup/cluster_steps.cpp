@@ -321,6 +321,10 @@ std::string describe_protection(const ClusterView& view) {
   if (learner != view.members.end()) advice = "Start it, and see: mend meta status";
   if (view.members.size() < kGroupSize)
     advice = "Start mendfs-metaserver on three hosts, and type there: mend host add";
+  if (view.members.size() < kGroupSize && !view.outdated.empty())
+    advice =
+        fmt::format("The metadata on {} is from before a restore or a recovery. Type there: mend join TOKEN DISK...",
+                    view.outdated[0].host);
   if (host_count < kGroupSize)
     advice = fmt::format("That ends when {} joined.", host_count == 1 ? "two more hosts have" : "a third host has");
   if (!silent.empty()) {

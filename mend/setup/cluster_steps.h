@@ -47,6 +47,7 @@ struct ClusterView {
   bool are_members_changing = false;   // no majority has `members` as they are here
   std::vector<Address> spares;         // that answer
   std::vector<Address> silent_spares;  // do not, although a dataserver of their host does
+  std::vector<Address> outdated;       // no spares: their directories are from before a restore or a recovery
   bool lacks_copies = false;           // of some blocks
   /// Empty if a leader has told all this. Otherwise only the servers are known, as a store has last heard of them.
   std::string why_not_served;

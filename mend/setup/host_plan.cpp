@@ -15,6 +15,7 @@ namespace mendfs::mend {
 namespace {
 
 constexpr std::uint16_t kGatewayPort = 5000;
+constexpr const char* kMetaserverService = "mendfs-metaserver";
 
 std::string in_quotes(const std::string& text) { return "\"" + text + "\""; }
 
@@ -82,6 +83,8 @@ class Planner {
       MENDFS_TRY_VOID(check_blank(host_, has_served(host_, cluster_)));
       MENDFS_TRY_VOID(take_metastore(disks.former_names));
       write_settings(in_quotes(to_string(metaservers)), purpose == Purpose::Join);
+    } else if (purpose == Purpose::Join && has_outdated_metastore()) {
+      MENDFS_TRY_VOID(renew_metastore());
     }
     if (host_.disks.empty() || !host_.busy_ports.contains(kMetaserverPort)) give_state();
     Unfinished work = Unfinished::parse(host_.file(kUnfinishedFile));
@@ -112,6 +115,22 @@ class Planner {
         return refusal("the other metaservers know the one in {0} as {1}: add --address {1}", host_.metastore,
                        as_one_line(member.address.host));
     return {};
+  }
+
+  /// A metaserver that does not run cannot tell its group. If it is no member, nothing needs its directory.
+  bool has_outdated_metastore() const {
+    if (!cluster_.is_served() || !host_.has_metadata || cluster_.has_member_on(host_.name)) return false;
+    return !host_.busy_ports.contains(kMetaserverPort) ||
+           std::ranges::count(cluster_.outdated, host_.name, &Address::host) > 0;
+  }
+
+  Result<void> renew_metastore() {
+    if (host_.busy_ports.contains(kMetaserverPort) && (!host_.has_systemd || host_.metastore_aside.empty()))
+      return refusal("{} is from before a restore or a recovery: stop the metaserver of this host, and type this again",
+                     host_.metastore);
+    if (host_.has_systemd) plan.stopped.emplace_back(kMetaserverService);
+    write(kMetaserverSettings, with_setting(host_.file(kMetaserverSettings), "join", "true"));
+    return take_metastore({});
   }
 
   void give_state() {
@@ -168,8 +187,8 @@ class Planner {
 
   void add_services() {
     const std::string& programs = host_.programs;
-    if (!host_.busy_ports.contains(kMetaserverPort))
-      plan.servers.push_back({"mendfs-metaserver", {programs + "/metaserver", "--config", kMetaserverSettings}});
+    if (!host_.busy_ports.contains(kMetaserverPort) || std::ranges::count(plan.stopped, kMetaserverService) > 0)
+      plan.servers.push_back({kMetaserverService, {programs + "/metaserver", "--config", kMetaserverSettings}});
     for (const HostDisk& disk : plan.disks)
       if (!is_running(disk))
         plan.servers.push_back({dataserver_unit(disk.address.port),

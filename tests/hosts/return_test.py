@@ -177,6 +177,44 @@ class Return(InstalledScenario):
         self.check_files(h2)
         self.assertEqual(cl.type(f"cat {MNT}/new"), "new\n")
 
+    def test_a_restore_under_another_address_takes_a_disk_that_was_left_out(self):
+        [h1] = self.machines("h1")
+        self.filesystem_on(h1)
+        self.until_rescued(h1)
+        h1.reinstall()
+        h1.switch_on()
+        self.begin_restore(h1, f"/media/a --address {h1.host.address}", "h1")
+        h1.set_up(f"mend init --restore {DISKS} --address {h1.host.address}")
+        self.check_files(h1)
+
+    def test_a_directory_from_before_a_restore_is_put_aside(self):
+        h1, h2, h3 = self.machines("h1", "h2", "h3")
+        self.filesystem_on(h1, h2, h3)
+        self.until_rescued(h2)
+        for machine in (h1, h2, h3):
+            machine.switch_off()
+        for machine in (h2, h3):
+            machine.switch_on(first="rm -r /var/lib/mendfs/metastore")
+        h1.switch_on(first="echo broken = true >> /etc/mendfs/metaserver.conf")
+        eventually(lambda: all(f":{port:04X} 00000000:0000" in h2.type("cat /proc/net/tcp") for port in (1111, 2222)),
+                   "the servers listen")
+        h2.type("mend checkpoint restore --from-dataservers h2:2222 --metaserver h2:1111")
+        h1.switch_off()
+        h1.switch_on(first="sed -i /^broken/d /etc/mendfs/metaserver.conf")
+        self.assertIn("The metadata on h1 is from before a restore", h1.type("mend host add"))
+        self.assertEqual(self.metaservers(h2), ["h2:1111"])
+
+        join = f"mend join {token_in(h2.type('mend token'))} {DISKS}"
+        self.refused(h1, join, "stop the metaserver of this host")
+        [pid] = [number for line, number in h1.processes().items() if "metaserver.conf" in line]
+        h1.type(f"kill -9 {pid}")
+        eventually(lambda: ":0457 00000000:0000" not in h1.type("cat /proc/net/tcp"), "port 1111 is free")
+        h1.set_up(join)
+        self.assertTrue(any(h1.path("/var/lib/mendfs/metastore.before-1/log").iterdir()))
+        self.assertEqual(self.metaservers(h1), ["h1:1111", "h2:1111", "h3:1111"])
+        self.assertNotIn("metastore.before", h1.type(join))
+        self.check_files(h1)
+
     def test_all_hosts_are_installed_anew(self):
         h1, h2, h3 = machines = self.machines("h1", "h2", "h3")
         self.filesystem_on(*machines)

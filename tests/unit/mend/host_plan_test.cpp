@@ -180,6 +180,20 @@ TEST_CASE_METHOD(Reinstalled, "old metadata is put aside only beside a leader", 
   CHECK_THAT(join().error().message, Contains("--address h2"));
 }
 
+TEST_CASE_METHOD(Reinstalled, "a metaserver of a former group is started with a new directory", "[mend]") {
+  host = after(host, join().value());
+  keep_metadata();
+  CHECK(join().value().changes_nothing());
+  cluster.outdated.push_back({"h2", 1111});
+  const HostPlan plan = join().value();
+  CHECK(plan.stopped == Texts{"mendfs-metaserver"});
+  CHECK(plan.moved.size() == 1);
+  CHECK(plan.servers.at(0).unit == "mendfs-metaserver");
+  host.busy_ports.erase(1111);
+  cluster.members.push_back({.address = {"h2", 1111}, .answers = false});
+  CHECK(join().value().moved.empty());
+}
+
 TEST_CASE_METHOD(Reinstalled, "init makes no new filesystem of stores", "[mend]") {
   CHECK_THAT(init(false).error().message, Contains("mend init --restore /a /b"));
   CHECK(Unfinished::parse(after(host, init(true).value()).file(kUnfinishedFile)).restores);
