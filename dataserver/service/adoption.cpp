@@ -36,7 +36,7 @@ Error belongs_to_other(const store::Superblock& superblock) {
   return refused(fmt::format(
       "this dataserver belongs to another filesystem (cluster {}), whose metaserver was at {}. Keep its directory: it "
       "may have the only copy of the files. Start that metaserver with its old directory, or, if that is lost, use "
-      "\"mend checkpoint restore --from-dataservers\": see "
+      "\"mend checkpoint restore --from-dataservers HOST:PORT\" with any dataserver: see "
       "\"Restore from the dataservers\" in backup.md",
       to_string(superblock.cluster), superblock.leader.address));
 }

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "answers/group.h"
+#include "answers/rescue.h"
 #include "env/future.h"
 #include "protocol/control/control_call.h"
 #include "rpc/answer.h"
@@ -36,26 +37,79 @@ bool is_declined(const Result<rpc::Value>& answer) {
   return answer.code() == ErrorCode::Refused || answer.code() == ErrorCode::NotSupported;
 }
 
+/// What one metaserver says while none serves.
+struct MetaserverView {
+  /// The first knows best why.
+  enum class Kind { HasDirectory, Restores, Starts, Blank, Silent };
+
+  Address address;
+  Kind kind = Kind::Silent;
+  answers::GroupStatus status;
+};
+
+Task<MetaserverView> ask_for_view(Servers* servers, Address address) {
+  using Kind = MetaserverView::Kind;
+  std::vector<Task<Result<rpc::Value>>> questions;
+  questions.push_back(servers->glance_at(address, "meta.status"));
+  questions.push_back(servers->glance_at(address, "meta.members"));
+  questions.push_back(servers->glance_at(address, "checkpoint.rescue_status"));
+  const std::vector<Result<rpc::Value>> said = co_await all_of(servers->loop(), std::move(questions));
+  const auto status = rpc::printable_answer<answers::GroupStatus>(said[0]);
+  const auto group = rpc::from_answer<answers::GroupMembers>(said[1]);
+  const auto restore = rpc::from_answer<answers::RescueProgress>(said[2]);
+  MetaserverView view;
+  view.address = std::move(address);
+  if (status.ok()) view.status = *status;
+  // After a restart, the filesystem may be only in the log, which is not applied without a leader.
+  if (group.ok() && (!group->cluster.empty() || group->members.size() > 1))
+    view.kind = Kind::HasDirectory;
+  else if (restore.ok() && restore->state != "none")
+    view.kind = Kind::Restores;
+  else if (status.ok() && status->members.empty())
+    view.kind = Kind::Blank;
+  else if (status.ok() || group.ok())
+    view.kind = Kind::Starts;
+  co_return view;
+}
+
 /// What the metaservers say while none of them serves.
 struct Election {
   std::optional<Address> winner;
   std::string why_no_leader;
+  std::vector<Address> best_first;
 };
 
+/// Requires: one member at least.
 Task<Election> ask_who_is_elected(Servers* servers, std::vector<Address> members) {
-  std::vector<Task<Result<rpc::Value>>> questions;
-  for (const Address& member : members) questions.push_back(servers->glance_at(member, "meta.status"));
-  const std::vector<Result<rpc::Value>> answers = co_await all_of(servers->loop(), std::move(questions));
+  std::vector<Task<MetaserverView>> questions;
+  for (const Address& member : members) questions.push_back(ask_for_view(servers, member));
+  std::vector<MetaserverView> views = co_await all_of(servers->loop(), std::move(questions));
+  std::ranges::stable_sort(views, {}, &MetaserverView::kind);
   Election election;
-  for (std::size_t i = 0; i < members.size(); ++i) {
-    const auto status = rpc::printable_answer<answers::GroupStatus>(answers[i]);
-    if (!status.ok()) continue;
-    const Result<Address> named = parse_address(status->leader);
-    if (status->role == "leader") election.winner = members[i];
+  std::string silent;
+  for (const MetaserverView& view : views) {
+    election.best_first.push_back(view.address);
+    const Result<Address> named = parse_address(view.status.leader);
+    if (view.status.role == "leader") election.winner = view.address;
     if (!election.winner && named.ok()) election.winner = *named;
-    if (election.why_no_leader.empty()) election.why_no_leader = status->why_no_leader;
+    if (election.why_no_leader.empty()) election.why_no_leader = view.status.why_no_leader;
+    if (view.kind == MetaserverView::Kind::Silent)
+      silent += fmt::format("{} does not answer: start it. ", to_string(view.address));
   }
+  // A blank one knows no others, so it cannot tell a host that is off from a loss.
+  if (views.front().kind == MetaserverView::Kind::Blank && !silent.empty())
+    election.why_no_leader = silent +
+                             "Those that answer have blank directories. Only if all directories are lost, see "
+                             "\"Restore from the dataservers\" in backup.md";
   co_return election;
+}
+
+/// The answer of one metaserver to meta.status, with the reason that was found by asking all.
+Result<rpc::Value> with_reason_of(const Election& election, Result<rpc::Value> answer) {
+  auto status = rpc::from_answer<answers::GroupStatus>(answer);
+  if (!status.ok() || !status->leader.empty() || election.why_no_leader.empty()) return answer;
+  status->why_no_leader = election.why_no_leader;
+  return rpc::to_value(*status);
 }
 
 }  // namespace
@@ -90,6 +144,7 @@ Task<Result<rpc::Value>> Servers::call_metaserver(std::string method, std::vecto
   if (search == protocol::Search::NoLeader) {
     able = metaservers_.all();
     election = co_await ask_who_is_elected(this, able);
+    able = election.best_first;
   }
   // Only the one that is elected hears all members, and knows why it does not serve. Without it, any that answers.
   if (election.winner) {
@@ -114,6 +169,7 @@ Task<Result<rpc::Value>> Servers::call_metaserver(std::string method, std::vecto
       co_return Error{ErrorCode::Unavailable,
                       fmt::format("the server at {} is no metaserver ({})", metaserver(), source_)};
   }
+  if (method == "meta.status") answer = with_reason_of(election, std::move(answer));
   if (answer.ok() || is_declined(answer)) co_return answer;
   if (answer.code() == ErrorCode::Unavailable && !election.winner && !election.why_no_leader.empty())
     co_return Error{ErrorCode::Unavailable, "no metaserver leads: " + election.why_no_leader};

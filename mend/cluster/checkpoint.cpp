@@ -103,10 +103,18 @@ std::optional<std::int64_t> end_of_second(const std::string& text) {
 }
 
 Task<Result<void>> rescue(Servers* servers, RestoreOptions options) {
-  // Of those that this host knows, only one may run.
+  // While none leads, one that has its directory is asked before a blank one.
   MENDFS_CO_TRY(const auto found,
                 rpc::from_answer<answers::RescueProgress>(co_await servers->ask("checkpoint.rescue_status")));
   MENDFS_CO_TRY(const Address metaserver, parse_address(found.metaserver));
+  MENDFS_CO_TRY(const auto group,
+                rpc::from_answer<answers::GroupMembers>(co_await servers->ask_server(metaserver, "meta.members")));
+  if ((!group.cluster.empty() || group.members.size() > 1) && found.state == "none")
+    co_return Error{ErrorCode::Refused,
+                    fmt::format("the metaserver at {} has a filesystem or the log of a group, which may be newer than "
+                                "the rescue copy: \"mend meta status\" says how to go on with it. To take the copy all "
+                                "the same, stop all metaservers, move their directories away, start one, and try again",
+                                to_string(metaserver))};
   MENDFS_CO_TRY_VOID(co_await begin_restore_from_dataservers(servers, metaserver, options.dataservers,
                                                              end_of_second(options.until), options.copy));
   MENDFS_CO_TRY_VOID(co_await await_restore_from_dataservers(servers, metaserver));

@@ -95,9 +95,9 @@ std::string GroupMethods::why_no_leader() const {
     return fmt::format(
         "the directory of the metaserver at {0} is blank, and its host belongs to the filesystem {1}. It waits until "
         "a leader adds it (mend meta add {0}). Start the metaservers that have the metadata, and mount their disks. If "
-        "all have lost it, use \"mend checkpoint restore --from-dataservers\": see \"Restore from the dataservers\" in "
-        "backup.md. Keep the directories of "
-        "the dataservers: they have the only copy of the files",
+        "all have lost it, use \"mend checkpoint restore --from-dataservers HOST:PORT\" with any dataserver: see "
+        "\"Restore from the dataservers\" in backup.md. Keep the directories of the dataservers: they have the only "
+        "copy of the files",
         member_.introduce().address, filesystem);
   if (const std::string place = member_.former_place(); !place.empty())
     return fmt::format("this directory was in another place before ({}): here it votes once a leader has admitted it",

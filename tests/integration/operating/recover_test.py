@@ -143,6 +143,30 @@ class Recover(Scenario):
         self.check_files(system)
         self.assertEqual((mnt / "grown").read_text(), "grown")
 
+    def test_blank_ones_hide_neither_a_silent_member_nor_one_with_its_directory(self):
+        system = self.filled()
+        *lost, survivor = system.metaservers
+        known = ",".join(map(address, system.metaservers))
+
+        def complaint(*words):
+            return subprocess.run([BIN / "mend", *words, "--metaserver", known],
+                                  capture_output=True, text=True, timeout=DEADLINE).stderr
+        for server in system.metaservers:
+            server.kill()
+        for server in lost:
+            server.wipe()
+            server.command = [str(BIN / "metaserver"), str(server.port), "--dir", str(server.store), "--join"]
+            server.start(wait=False)
+        silent = f"no metaserver leads: {address(survivor)} does not answer: start it"
+        self.until_said(system, ["status"], silent, 1)
+        eventually(lambda: silent in complaint("status"), "status names the silent one")
+        survivor.start(wait=False)
+        self.assertIs(self.advised(system), survivor)
+        eventually(lambda: f"mend meta recover {address(survivor)}" in complaint("status"), "status names the way on")
+        self.assertIn(f"{address(survivor)} has a filesystem",
+                      complaint("checkpoint", "restore", "--from-dataservers", address(system.dataserver(0))))
+        self.assertEqual([server.rpc.checkpoint.rescue_status()["state"] for server in lost], ["none", "none"])
+
     def test_it_is_refused_while_there_is_a_better_way(self):
         system = self.filled()
         leader = system.leader()
