@@ -293,8 +293,12 @@ Task<void> ask_other_metaservers(Servers* servers, ClusterView* view, std::strin
     if (rescue.ok() && (rescue->state == "fetching" || rescue->state == "restoring"))
       view->restoring_host = others[i].host;
     const auto member = std::ranges::find(view->members, others[i], &ClusterView::Metaserver::address);
-    if (member != view->members.end())
-      member->answers = group.ok() ? group->cluster == view->filesystem : told[2 * i].reason() == Reason::WrongKey;
+    if (member == view->members.end()) continue;
+    // After a restart, the filesystem may be only in the log, which is not applied without a leader.
+    if (group.ok())
+      member->answers = group->cluster.empty() ? group->members.size() > 1 : group->cluster == view->filesystem;
+    else
+      member->answers = told[2 * i].reason() == Reason::WrongKey;
   }
 }
 
