@@ -23,18 +23,6 @@ std::uint64_t disk_of(const protocol::HeartbeatReply& heard) {
   return heard.whole_disk_id != 0 ? heard.whole_disk_id : heard.disk_id;
 }
 
-bool has_current_copy(Leading& leading, Slot slot, const RescueSender& sender) {
-  return leading.map.watch()->view(slot).reachable && sender.current_at() >= leading.loop.now() - kCurrentWithin;
-}
-
-/// If not, even an outdated copy of a drained dataserver may be the best one. So it leaves with that.
-bool does_current_copy_stay(Leading& leading, const std::map<Slot, RescueSender>& senders) {
-  const Result<SharedRing> ring = leading.map.state();
-  return ring.ok() && std::ranges::any_of(senders, [&](const auto& one) {
-           return !(*ring)->leaving.contains(one.first) && has_current_copy(leading, one.first, one.second);
-         });
-}
-
 }  // namespace
 
 RescueCopier::RescueCopier(Leading& leading, SlotCalls& calls, const RestoreGate& gate, const RunningClock& clock,
@@ -86,7 +74,7 @@ Task<Result<Progress>> RescueCopier::step() {
     }
     // A copy that is given up may take the room that a new one needs.
     if (are_all_current || !sender.trouble().empty()) orders.given_up_below = given_up_below(sender);
-    if (ring->leaving.contains(slot) && !ring->holders().contains(slot) && does_current_copy_stay(leading_, senders_) &&
+    if (ring->leaving.contains(slot) && !ring->holders().contains(slot) && does_current_copy_stay(slot) &&
         why_to_stay(slot).empty()) {
       orders.is_surplus = true;
       for (const protocol::RescueCopy& copy : sender.copies()) orders.doomed.push_back(copy.id);
@@ -107,20 +95,32 @@ bool RescueCopier::hurry() {
   return is_one_behind;
 }
 
-bool RescueCopier::is_current(Slot slot) const { return has_current_copy(leading_, slot, senders_.at(slot)); }
+bool RescueCopier::is_current(Slot slot) const {
+  return answers(slot) && senders_.at(slot).current_at() >= leading_.loop.now() - kCurrentWithin;
+}
 
-bool RescueCopier::is_on_own_disk(Slot slot) const {
+bool RescueCopier::is_frail(Slot slot) const {
   const std::optional<protocol::HeartbeatReply>& heard = leading_.map.watch()->view(slot).last;
-  return heard && own_disk_id_ != 0 && disk_of(*heard) == own_disk_id_;
+  return heard && (heard->location.is_volatile || (own_disk_id_ != 0 && disk_of(*heard) == own_disk_id_));
 }
 
 /// A copy that is lost with the metaserver counts only where the operator has given it no better place.
 bool RescueCopier::counts_as_safe(Slot slot) const {
-  const auto is_frail = [this](Slot one) {
-    const std::optional<protocol::HeartbeatReply>& heard = leading_.map.watch()->view(one).last;
-    return is_on_own_disk(one) || (heard && heard->location.is_volatile);
-  };
   return !is_frail(slot) || std::ranges::all_of(senders_, [&](const auto& one) { return is_frail(one.first); });
+}
+
+bool RescueCopier::does_current_copy_stay(Slot leaver) const {
+  const Result<SharedRing> ring = leading_.map.state();
+  if (!ring.ok()) return false;
+  bool has_current = false;
+  bool has_safe_disk = false;
+  for (const auto& [slot, sender] : senders_) {
+    if ((*ring)->leaving.contains(slot)) continue;
+    if (is_current(slot) && !is_frail(slot)) return true;
+    has_current |= is_current(slot);
+    has_safe_disk |= !is_frail(slot);
+  }
+  return has_current && (!has_safe_disk || is_frail(leaver));
 }
 
 std::optional<protocol::RescueCopy> RescueCopier::newest_undone() const {
@@ -134,7 +134,7 @@ std::optional<protocol::RescueCopy> RescueCopier::newest_undone() const {
 bool RescueCopier::may_leave(Slot slot) const {
   const auto found = senders_.find(slot);
   const bool has_copies = found != senders_.end() && (!found->second.copies().empty() || found->second.is_exporting());
-  return why_to_stay(slot).empty() && !(has_copies && answers(slot) && does_current_copy_stay(leading_, senders_));
+  return why_to_stay(slot).empty() && !(has_copies && answers(slot) && does_current_copy_stay(slot));
 }
 
 std::string RescueCopier::why_to_stay(Slot slot) const {
@@ -165,7 +165,7 @@ std::string RescueCopier::why_to_stay(Slot slot) const {
   }
   // Under a new leader, no copy is current until it has caught up.
   const bool catches_up = answers(slot) && found->second.is_usable() && found->second.live();
-  if ((is_current(slot) || catches_up) && !does_current_copy_stay(leading_, senders_))
+  if ((is_current(slot) || catches_up) && !does_current_copy_stay(slot))
     return "it has the only current rescue copy, and no other disk has taken one";
   return {};
 }

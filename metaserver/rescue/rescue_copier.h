@@ -34,8 +34,11 @@ class RescueCopier {
   Task<Result<Progress>> step();
   bool answers(Slot slot) const { return leading_.map.watch()->view(slot).reachable; }
   bool is_current(Slot slot) const;
-  bool is_on_own_disk(Slot slot) const;
+  /// Its store is volatile, or on the metaserver's own disk.
+  bool is_frail(Slot slot) const;
   bool counts_as_safe(Slot slot) const;
+  /// If not, even an outdated copy of a drained dataserver may be the best one. So it leaves with that.
+  bool does_current_copy_stay(Slot leaver) const;
   bool knows_copies() const;
   /// Why the copies of a drained dataserver must not go yet, or empty.
   std::string why_to_stay(Slot slot) const;

@@ -455,8 +455,9 @@ TEST_CASE_METHOD(Lab, "no restore begins before its wish is durable", "[rescue]"
   const std::string checkpoint = *ask("checkpoint.create")->get<std::string>();
   cluster.meta().kill();
   cluster.meta().disk().put("restore", checkpoint);
-  cluster.meta().disk().set_fault([](DiskOperation operation, const std::string&) -> std::optional<Error> {
-    if (operation == DiskOperation::SyncDirectory) return Error{ErrorCode::Io, "no sync"};
+  const DiskOperation failing = GENERATE(DiskOperation::Sync, DiskOperation::SyncDirectory);
+  cluster.meta().disk().set_fault([failing](DiskOperation operation, const std::string&) -> std::optional<Error> {
+    if (operation == failing) return Error{ErrorCode::Io, "no sync"};
     return std::nullopt;
   });
   cluster.start(cluster.meta());
@@ -516,6 +517,21 @@ TEST_CASE_METHOD(Lab, "a drain waits while it would take the only current rescue
     CHECK(world.run_until(has_left, kSettlesWithin));
     CHECK(missing_after_rescue() == Names{"/late"});
   }
+}
+
+TEST_CASE_METHOD(Lab, "a drain does not count on a rescue copy on the disk of the metaserver", "[rescue]") {
+  cluster.data(1).disk().take_id_of(cluster.meta().disk());
+  const bool has_safe_disk = GENERATE(true, false);
+  if (!has_safe_disk) cluster.data(2).disk().take_id_of(cluster.meta().disk());
+  cluster.start(cluster.data(1));
+  cluster.start(cluster.data(2));
+  refuse_copies(2);
+  keep_putting(5s);
+  Operator human(cluster);
+  human.drain(0);
+  world.run_for(1min);
+  CHECK(files_on(0, ".export").size() == (has_safe_disk ? 1 : 0));
+  if (has_safe_disk) CHECK_THAT(all_advice(), Contains("the only current rescue copy"));
 }
 
 TEST_CASE_METHOD(Lab, "a rescue up to a time reads one copy, also if its dataserver restarts", "[rescue]") {

@@ -100,6 +100,8 @@ class SimDisk : public Disk {
   std::string boot_id() override { return boot_id_; }
   /// From now on nobody can say whether un-synced bytes were kept.
   void forget_boot_id() { boot_id_.clear(); }
+  /// It claims to be the same device as the other one.
+  void take_id_of(const SimDisk& other) { id_ = other.id_; }
 
   void set_fault(Fault fault) { fault_ = std::move(fault); }
   void set_capacity(std::uint64_t bytes) { capacity_ = bytes; }
