@@ -6,6 +6,7 @@
 
 #include "answers/status_report.h"
 #include "cli/known_metaservers.h"
+#include "env/addresses.h"
 #include "mend/base/answer.h"
 #include "mend/base/commands.h"
 #include "mend/cluster/meta_text.h"
@@ -66,7 +67,10 @@ Task<Outcome> show_status(Servers* servers, bool as_json) {
   const answers::StatusReport shown = for_terminal(*status);
   const std::string trouble = trouble_in(shown);
   const int exit_code = trouble.empty() ? kExitDone : kExitNotWell;
-  if (!as_json) co_return Outcome{exit_code, describe(servers->metaserver(), shown), trouble};
+  // It may have answered under a former name of its host.
+  const Result<Address> own = parse_address(shown.group ? shown.group->leader : std::string());
+  const std::string leader = own.ok() && !is_loopback(own->host) ? to_string(*own) : servers->metaserver();
+  if (!as_json) co_return Outcome{exit_code, describe(leader, shown), trouble};
   co_return Outcome{exit_code, print(answers::json_of_report(*status, rpc::LargeIntegers::AsText)), trouble};
 }
 

@@ -206,6 +206,7 @@ class Return(InstalledScenario):
         h1.set_up(f"mend init --restore {DISKS} --address {h1.host.address}")
         self.assertEqual(sorted(self.stores(h1)), [f"{h1.host.address}:{port}" for port in (2222, 2223)])
         self.check_files(h1)
+        self.assertNotIn("h1:1111", h1.attempt("mend status --metaserver h1:1111").stdout)
 
     def test_a_directory_from_before_a_restore_is_put_aside(self):
         h1, h2, h3 = self.machines("h1", "h2", "h3")
