@@ -1,6 +1,7 @@
 #include "gateway/files/implied_folders.h"
 
 #include <string>
+#include <tuple>
 #include <utility>
 
 #include "gateway/files/account.h"
@@ -48,6 +49,8 @@ Task<Result<bool>> has_own_rights(Tree* tree, const protocol::Attributes* folder
   if (folder->uid != parent->uid && !protocol::is_common_folder(parent->mode)) co_return true;
   MENDFS_CO_TRY(const FolderRights own, co_await rights_of_folder(tree, folder));
   MENDFS_CO_TRY(const FolderRights around, co_await rights_of_folder(tree, parent));
+  // It decides the group of its new files.
+  if ((folder->mode & S_ISGID) != 0 && folder->gid != parent->gid) co_return true;
   // A default ACL may be younger than the folder.
   if (own == FolderRights{0755, "", ""}) co_return false;
   // Both are the same after a `chmod -R`, which is not about this folder.
@@ -58,8 +61,9 @@ Task<Result<bool>> has_own_rights(Tree* tree, const protocol::Attributes* folder
 }
 
 template <class Operation>
-Task<Result<protocol::FolderReply>> ask_about(Tree* tree, InodeNumber folder) {
+Task<Result<protocol::FolderReply>> ask_about(Tree* tree, InodeNumber folder, std::string after) {
   protocol::FolderRequest request;
+  request.after = std::move(after);
   request.operation = Operation();
   request.top = folder;
   request.path = to_string(Path());
@@ -75,16 +79,22 @@ Task<Result<bool>> has_own_settings(Tree* tree, const protocol::Attributes* fold
                                     const protocol::Attributes* parent) {
   using protocol::folder_op::ListSnapshots;
   using protocol::folder_op::Measure;
-  if (folder->layout.copy_count != parent->layout.copy_count) co_return true;
+  const auto setting_of = [](const protocol::Attributes* one) {
+    return std::tuple(one->layout.copy_count, one->layout.block_size, one->layout.stripe_size(), one->audit);
+  };
+  if (setting_of(folder) != setting_of(parent)) co_return true;
   if (folder->layout.ring != parent->layout.ring) {
     MENDFS_CO_TRY(const std::string own, co_await write_min_of(tree, folder->inode));
     MENDFS_CO_TRY(const std::string around, co_await write_min_of(tree, parent->inode));
     if (own != around) co_return true;
   }
-  MENDFS_CO_TRY(const protocol::FolderReply here, co_await ask_about<Measure>(tree, folder->inode));
-  MENDFS_CO_TRY(const protocol::FolderReply above, co_await ask_about<Measure>(tree, parent->inode));
+  MENDFS_CO_TRY(const protocol::FolderReply here, co_await ask_about<Measure>(tree, folder->inode, ""));
+  MENDFS_CO_TRY(const protocol::FolderReply above, co_await ask_about<Measure>(tree, parent->inode, ""));
   if (here.quota_bytes != 0 || here.quota_files != 0 || here.trash != above.trash) co_return true;
-  MENDFS_CO_TRY(const protocol::FolderReply snapshots, co_await ask_about<ListSnapshots>(tree, folder->inode));
+  // Each page has the schedule. The first one would count the space of all snapshots, and this one is empty.
+  const std::string after_all = std::to_string(INT64_MAX);
+  MENDFS_CO_TRY(const protocol::FolderReply snapshots,
+                co_await ask_about<ListSnapshots>(tree, folder->inode, after_all));
   co_return snapshots.schedule != protocol::Schedule();
 }
 

@@ -176,6 +176,22 @@ Task<Result<Allowance>> allowance_in_place_of(Tree* tree, Path path, protocol::A
   co_return least;
 }
 
+/// Whether a part of this size would fit, but for the drafts in its upload's folder. One of them may be an earlier try.
+Task<Result<bool>> is_crowded_out_by_drafts(Tree* tree, Path folder, std::uint64_t size) {
+  MENDFS_CO_TRY(const std::vector<ByteQuota> quotas, co_await quotas_of(*tree, Path(1, folder.front())));
+  std::function<bool(const protocol::Dentry&)> is_draft = [](const protocol::Dentry& entry) {
+    return is_draft_name(entry.name);
+  };
+  MENDFS_CO_TRY(const std::vector<protocol::Dentry> drafts,
+                co_await entries_of(*tree, std::move(folder), std::move(is_draft)));
+  std::uint64_t drafted = 0;
+  for (const protocol::Dentry& draft : drafts) drafted += draft.attributes.size;
+  const auto fits_with = [&](std::uint64_t more) {
+    return std::ranges::all_of(quotas, [&](const ByteQuota& quota) { return quota.used + size <= quota.limit + more; });
+  };
+  co_return !fits_with(0) && fits_with(drafted);
+}
+
 }  // namespace
 
 std::int64_t Upload::begun() const { return static_cast<std::int64_t>(number_of(id.substr(0, 16), 16).value_or(0)); }
@@ -377,7 +393,15 @@ Task<Result<Object>> Multipart::put_part(Key key, Body& body, NewObject wish) {
     MENDFS_CO_TRY(quotas, co_await quotas_of(tree_, Path(1, key.path.front())));
   }
   const bool lacks_room = std::ranges::any_of(quotas, [&](const ByteQuota& quota) { return quota.room() < old->size; });
-  if (!lacks_room) co_return co_await objects_.put(std::move(key), body, std::move(wish));
+  if (!lacks_room) {
+    Path folder(key.path.begin(), key.path.end() - 1);
+    const std::uint64_t size = body.size_min();
+    Result<Object> part = co_await objects_.put(std::move(key), body, std::move(wish));
+    if (part.code() != ErrorCode::OverQuota) co_return part;
+    const Result<bool> may_fit_soon = co_await is_crowded_out_by_drafts(&tree_, std::move(folder), size);
+    if (!may_fit_soon || !*may_fit_soon) co_return part;
+    co_return Error{ErrorCode::Unavailable, "parts that have not arrived yet take the room of this one; try again"};
+  }
   // The old part lends its room to one request at a time.
   const Path path = key.path;
   const NameLocks::Name name(0, to_string(path));

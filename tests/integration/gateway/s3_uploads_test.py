@@ -235,6 +235,21 @@ class Uploads(WithUploads):
         self.s3.complete_multipart_upload(**upload)
         self.assertEqual((self.read("a"), self.overdrafts()), (part, []))
 
+    def test_a_part_that_broke_off_does_not_end_the_upload(self):
+        self.command("set", "/ann", "--quota", "10M")
+        part = bytes(8 * MIB)
+        upload_id = self.in_parts(self.s3, "a")["UploadId"]
+        target = "/box/a?partNumber=1&uploadId=" + upload_id
+        folder = self.box / ".s3-uploads" / upload_id
+        broken = self.begin(target, len(part))
+        broken.connection.sendall(part[:6 * MIB])
+        eventually(lambda: sum(draft.stat().st_size for draft in folder.iterdir()) > 3 * MIB, "its bytes count")
+        eventually(lambda: self.begin(target, len(part)).status == 503, "the next try is put off")
+        self.assertEqual(self.begin(target, 11 * MIB).status, 403)
+        broken.connection.close()
+        eventually(lambda: not os.listdir(folder), "the draft goes")
+        self.assertEqual(self.ask("PUT", target, part)[0], 200)
+
     def test_a_part_lends_its_room_only_once(self):
         self.command("set", "/ann", "--quota", "3M")
         other = self.client(self.start_s3("other")[1])
@@ -288,14 +303,21 @@ class Uploads(WithUploads):
         for name, acl in (("named", named), ("plain", acls.acl(*plain))):
             self.store(f"{name}/")
             os.setxattr(self.box / name, acls.DEFAULT, acl)
-        kept = ["acl", "copies", "home", "mode", "named", "plain", "quota", "schedule", "trash", "write-min"]
+        kept = ["acl", "audit", "block-size", "copies", "group", "home", "mode", "named", "plain", "quota", "schedule",
+                "stripe", "trash", "write-min"]
         for name in (*kept, "usual"):
             self.store(f"{name}/goes/a" if name != "home" else "home/a")
         os.setxattr(self.box / "acl", acls.ACCESS, named)
         (self.box / "mode").chmod(0o700)
+        os.chown(self.box / "group", -1, 77)
+        (self.box / "group").chmod(0o2755)
         self.add_user("bob", "--home", "/ann/box/home", "--uid", 1234)
-        for name, value in (("copies", 3), ("quota", "1M"), ("trash", "1h"), ("write-min", 1)):
+        for name, value in (("audit", "off"), ("block-size", 4096), ("stripe", "1M"), ("copies", 3), ("quota", "1M"),
+                            ("trash", "1h"), ("write-min", 1)):
             self.command("set", f"/ann/box/{name}", f"--{name}", value)
+        for name, attribute in (("audit", "audit"), ("block-size", "block_size"), ("stripe", "stripe_size")):
+            folder, setting = self.box / name, "user.mendfs." + attribute
+            eventually(lambda: os.getxattr(folder / "goes", setting) == os.getxattr(folder, setting), "the folder follows")
         eventually(lambda: os.getxattr(self.box / "copies/goes", "user.mendfs.copies") == b"3", "the folder follows")
         eventually(lambda: os.getxattr(self.box / "write-min/goes", "user.mendfs.write_min") == b"1", "the folder follows")
         self.command("snapshot", "schedule", "/ann/box/schedule", "--daily", 1)
