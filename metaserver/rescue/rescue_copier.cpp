@@ -70,7 +70,8 @@ Task<Result<Progress>> RescueCopier::step() {
     }
     if (are_all_current) {
       // The old copy of one that is in trouble may be the only one on its host.
-      orders.is_surplus = !chosen.contains(slot) && (sender.is_usable() || ring->leaving.contains(slot));
+      const bool may_go = ring->leaving.contains(slot) ? does_current_copy_stay(slot) : sender.is_usable();
+      orders.is_surplus = !chosen.contains(slot) && may_go;
     }
     // A copy that is given up may take the room that a new one needs.
     if (are_all_current || !sender.trouble().empty()) orders.given_up_below = given_up_below(sender);
