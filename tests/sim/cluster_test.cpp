@@ -147,6 +147,13 @@ TEST_CASE("the last audit has its time after a vain wait for a rescue copy") {
   CHECK(outcome.excused.contains("no disk has room for a rescue copy"));
 }
 
+TEST_CASE("a migration on full disks ends when a new leader is told again that a restore is accepted") {
+  const Outcome outcome = simulate(616461664000416);
+  CHECK(outcome.failure == "");
+  CHECK((outcome.met.has(Ingredient::LateFinish) && outcome.met.has(Ingredient::Restore)));
+  CHECK_FALSE(outcome.excused.contains("the disks had to grow"));
+}
+
 TEST_CASE("an excuse that each seed needs is beyond its bound", "[excuses]") {
   CHECK(excuse_bound("ENOSPC", 25) < 25);
   CHECK(excuse_bound("a new one", 25) < excuse_bound("ENOSPC", 25));

@@ -335,6 +335,8 @@ class Run {
         journal_.fail("the cluster does not become whole: " + faults_.describe_waiting() + cluster_.describe());
       } else if (shape_.is_full && (lacks_room || cluster_.is_drain_short())) {
         if (lacks_room) full_percent_ -= kFullPercent / 4;
+        // backup.md: a restore is accepted "if a disk runs short". Below level 18 a new leader does not know of that.
+        drill_.accept_again();
         perform("making room", &Run::make_room);
         room_due = world_.now() + kRoomMadeEvery;
       } else if (shape_.is_full && is_waiting && journal_.short_disk_at + 1s > world_.now() && !has_grown_) {
