@@ -154,6 +154,12 @@ TEST_CASE("a migration on full disks ends when a new leader is told again that a
   CHECK_FALSE(outcome.excused.contains("the disks had to grow"));
 }
 
+TEST_CASE("layers whose deletion has used up a reserve are freed when files on that disk are deleted") {
+  const Outcome outcome = simulate(120962478001022);
+  CHECK(outcome.failure == "");
+  CHECK(outcome.excused.contains("deletions wait for space"));
+}
+
 TEST_CASE("an excuse that each seed needs is beyond its bound", "[excuses]") {
   CHECK(excuse_bound("ENOSPC", 25) < 25);
   CHECK(excuse_bound("a new one", 25) < excuse_bound("ENOSPC", 25));

@@ -617,7 +617,7 @@ class Run {
 
   /// census.md: "A dataserver whose reserve is used up cannot record a census: make room first."
   Task<void> make_room_for_census(Env& env, client::Filesystem& filesystem) {
-    while (shape_.is_full && full_percent_ > kFullPercent / 4 && cluster_.has_used_up_reserve()) {
+    while (must_make_room_for_records()) {
       co_await sleep_for(env.loop, 20s);
       if (!journal_.excuse(cluster_.has_used_up_reserve(), "a census waits for space")) break;
       full_percent_ -= kFullPercent / 4;
@@ -704,10 +704,24 @@ class Run {
       if (S_ISREG(found->mode) || S_ISDIR(found->mode)) rings.insert(ring_index(found->layout.ring));
       for (const Layer& layer : found->below) others.insert(layer.number);
     }
-    note(co_await find_leftovers(env, cluster_, files, others, patience()));
-    inodes.merge(files);
-    note(co_await find_unforgotten(env, cluster_, std::move(inodes)));
-    co_return rings;
+    std::string left = co_await find_leftovers(env, cluster_, files, others, patience());
+    files.insert(inodes.begin(), inodes.end());
+    if (left.empty()) left = co_await find_unforgotten(env, cluster_, std::move(files));
+    // fault-model.md: a dataserver whose reserve is used up "records only the deletions that free something there".
+    if (!journal_.excuse(!left.empty() && must_make_room_for_records(), "deletions wait for space")) {
+      note(left);
+      co_return rings;
+    }
+    for (const InodeNumber inode : ballast_.inodes()) inodes.erase(inode);
+    full_percent_ -= kFullPercent / 4;
+    co_await make_room(env, filesystem);
+    begin_settling();
+    inodes.merge(ballast_.inodes());
+    co_return co_await check_leftovers(env, filesystem, std::move(inodes));
+  }
+
+  bool must_make_room_for_records() {
+    return shape_.is_full && full_percent_ > kFullPercent / 4 && cluster_.has_used_up_reserve();
   }
 
   /// Half of them first, so that the others are read while their layers are merged. At last no layer is left.
