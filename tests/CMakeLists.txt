@@ -113,6 +113,8 @@ foreach(tag census drain goes_on hosts leaders locks lost restore scale visible 
   string(APPEND others "~[${tag}]")
 endforeach()
 mendfs_run(sim_others sim sim ${others})
+# It takes 12 minutes on an old CPU, beside the build of the fuzzers.
+set_tests_properties(sim_others PROPERTIES TIMEOUT 3000)
 
 # A gateway before such a cluster, and connections with any bytes.
 mendfs_library(simgateway sim/gateway DEPENDS mendfs_simcluster mendfs_gateway)
