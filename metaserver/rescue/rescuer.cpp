@@ -226,6 +226,8 @@ Task<Result<void>> Rescuer::attempt() {
   // A checkpoint is found by its folder, wherever the store keeps its files.
   MENDFS_CO_TRY_VOID(env_.disk.make_directory(checkpoint_path(kRescuedName)));
   MENDFS_CO_TRY_VOID(co_await env_.disk.sync_directory(kCheckpointsName));
+  // That folder is new too. A power cut must not take it and leave the wish that names it.
+  MENDFS_CO_TRY_VOID(co_await env_.disk.sync_directory(""));
   MENDFS_CO_TRY_VOID(check_blank());
   MENDFS_CO_TRY(present.over, member_.names().epoch());
   MENDFS_CO_TRY_VOID(co_await ask_for_restore(env_.disk, kRescuedName, std::move(present)));

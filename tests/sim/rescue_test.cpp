@@ -466,6 +466,20 @@ TEST_CASE_METHOD(Lab, "no restore begins before its wish is durable", "[rescue]"
   CHECK_FALSE(cluster.meta().log().contains("is restored from"));
 }
 
+TEST_CASE_METHOD(Lab, "a fetched rescue copy is durable before a wish names it", "[rescue]") {
+  lose_metadata();
+  SimDisk& disk = cluster.meta().disk();
+  disk.record_operations(true);
+  REQUIRE(begin_rescue().ok());
+  REQUIRE(world.run_until([&] { return disk.content("restore").has_value(); }, 60s));
+  const std::vector<std::string> done = disk.take_operations();
+  const auto made = std::ranges::find(done, "mkdir checkpoints");
+  const auto named = std::find(made, done.end(), "rename restore.new restore");
+  REQUIRE(named != done.end());
+  CHECK(std::count(made, named, "sync_directory .") > 0);
+  CHECK(std::count(made, named, "sync_directory checkpoints") > 0);
+}
+
 TEST_CASE("no rescue takes the place of a filesystem that has a leader", "[rescue]") {
   Lab lab(Seats(3), 3);
   CHECK_THAT(lab.begin_rescue().error().message, Contains("has a filesystem"));
