@@ -441,6 +441,8 @@ Task<void> RestoreDrill::check_rescued(SimProcess& machine, std::optional<std::s
       journal_.fail("a file that was synced 3 s before the loss lacks its bytes");
   }
   (void)co_await remove_path(*filesystem, kLastFile);
+  // The next restore may cut the metaserver's power, which would bring the file back.
+  (void)co_await filesystem->sync_directory(kRootInode);
   co_await filesystem->unmount(world_.now() + 5s);
 }
 
