@@ -128,7 +128,8 @@ std::optional<protocol::RescueCopy> RescueCopier::newest_undone() const {
   std::optional<protocol::RescueCopy> best;
   for (const auto& [slot, sender] : senders_)
     for (const protocol::RescueCopy& copy : sender.undone())
-      if (copy.end.epoch >= given_up_below(sender) && (!best || is_better_copy(copy, *best))) best = copy;
+      if (!copy.is_damaged && copy.end.epoch >= given_up_below(sender) && (!best || is_better_copy(copy, *best)))
+        best = copy;
   return best;
 }
 
@@ -154,7 +155,7 @@ std::string RescueCopier::why_to_stay(Slot slot) const {
   for (const protocol::RescueCopy& copy : found->second.undone()) {
     const auto has_as_much = [&](Slot, const RescueSender& other) {
       return std::ranges::any_of(other.undone(), [&](const protocol::RescueCopy& its) {
-        return its.end.start == copy.end.start && its.end.index >= copy.end.index;
+        return !its.is_damaged && its.end.start == copy.end.start && its.end.index >= copy.end.index;
       });
     };
     if (copy.end.epoch < given_up_below(found->second) || one_that_stays(has_as_much)) continue;

@@ -22,7 +22,7 @@ class RescueCopier {
 
   /// Nothing below level 18, or without a filesystem.
   std::optional<answers::RescueStatus> status() const;
-  /// The newest copy that is kept for changes which this metadata lacks.
+  /// The newest sound copy that is kept for changes which this metadata lacks.
   std::optional<protocol::RescueCopy> newest_undone() const;
   /// A drained dataserver may leave once its copies are deleted, as they have the users' secrets. It leaves with them
   /// if it is silent or no other has a current copy, unless one of them is known to be needed.

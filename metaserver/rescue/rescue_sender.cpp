@@ -103,7 +103,7 @@ std::optional<protocol::RescueCopy> RescueSender::live() const {
 
 std::vector<protocol::RescueCopy> RescueSender::undone() const {
   std::vector<protocol::RescueCopy> found = copies_;
-  std::erase_if(found, [this](const auto& copy) { return !copy.is_whole || copy.is_damaged || is_ours(copy); });
+  std::erase_if(found, [this](const auto& copy) { return !copy.is_whole || is_ours(copy); });
   return found;
 }
 

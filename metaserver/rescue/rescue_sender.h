@@ -37,7 +37,7 @@ class RescueSender {
 
   bool was_listed() const { return was_listed_; }
   const std::vector<protocol::RescueCopy>& copies() const { return copies_; }
-  /// Those of them that are sound, and have changes that this metadata lacks.
+  /// The whole ones that have changes which this metadata lacks. A damaged one may be usable up to its damage.
   std::vector<protocol::RescueCopy> undone() const;
   /// The whole copy that it continues, if any.
   std::optional<protocol::RescueCopy> live() const;

@@ -347,6 +347,22 @@ TEST_CASE_METHOD(Undone, "a drain waits for an undone rescue copy while its data
   SECTION("it is dead") { CHECK(drain_ends_by_accepting()); }
 }
 
+TEST_CASE_METHOD(Undone, "a drain waits for an undone rescue copy that is damaged", "[rescue]") {
+  Operator scrubber(cluster);
+  for (Slot slot = 0; slot < 3; ++slot) {
+    // Each has at most one. What lies before this bit can still be restored.
+    for (const std::string& log : files_on(slot, ".log")) {
+      SimDisk& disk = cluster.data(slot).disk();
+      REQUIRE(disk.flip_bit(log, disk.content(log)->size() - 20, 1));
+      scrubber.scrub(slot);
+    }
+  }
+  world.run_for(1min);
+  REQUIRE_THAT(all_advice(), !Contains("--copy"));
+  CHECK_THAT(all_advice(), Contains("cannot leave yet"));
+  CHECK(has_all(good));
+}
+
 TEST_CASE_METHOD(Undone, "a dataserver that has left while silent keeps its rescue copy", "[rescue]") {
   const bool is_gate_closed = GENERATE(false, true);
   if (is_gate_closed) restore_present();
