@@ -63,11 +63,13 @@ class Rebuild::Impl {
       return {reached_end, pull.source_was_complete(), pull.source_is_rebuilding(), pull.source_is_damaged(),
               is_primary};
     }
+    bool waits_for_space() const { return lacks_room && pull.source_is_complete(); }
     Slot slot;
     bool is_primary;
     std::uint64_t list;  // under which it was begun
     RangePull pull;
     bool reached_end = false;
+    bool lacks_room = false;  // here, at the last step
   };
   using Sources = std::map<Slot, std::unique_ptr<Source>>;
   /// Of one other dataserver. All ranges need the same, so one of them fetches while the others wait.
@@ -223,6 +225,7 @@ Task<void> Rebuild::Impl::keep_complete(Range range) {
     const bool needs_cuts = lack && (!lack->is_behind || lack->is_returned);
     if (lack && (is_start_known_ || !needs_cuts)) {
       co_await make_complete(range, *lack);
+      node_.set_waits_for_space(range, false);
       continue;
     }
     progress_.erase(range);
@@ -264,6 +267,8 @@ Task<void> Rebuild::Impl::make_complete(Range range, Lack lack) {
       if (finished) co_return;
     }
     node_.set_no_source(range, verdict == Verdict::NoSource);
+    node_.set_waits_for_space(
+        range, std::ranges::any_of(sources, [](const auto& one) { return one.second->waits_for_space(); }));
     co_await sleep_for(env_.loop, timing::kSourceLookEvery);
   }
 }
@@ -318,6 +323,7 @@ Task<void> Rebuild::Impl::stream(Range range, Source* source) {
   while (!source->reached_end) {
     Task<Result<bool>> step = source->pull.is_at_cuts() ? fetch_cuts(source) : source->pull.step();
     Result<bool> at_end = co_await std::move(step);
+    source->lacks_room = at_end.code() == ErrorCode::NoSpace;
     if (!at_end) {
       if (at_end.code() != ErrorCode::Unavailable && at_end.code() != ErrorCode::OutcomeUnknown)
         env_.log.warn("a rebuild cannot go on range={} source={} reason=\"{}\"", number_of(range), source->slot,

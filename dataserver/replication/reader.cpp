@@ -301,7 +301,10 @@ Result<std::uint64_t> Reader::first_gap(const protocol::FileRef& file, std::uint
   std::uint64_t first = UINT64_MAX;
   for (const Range range : all_ranges(file.layout)) {
     if (!node_.holds(range)) continue;
-    const bool is_catching_up = node_.completeness(range) == Completeness::Behind && !node_.has_returned(range);
+    // Where another holder is complete, that one answers. A restore must not wait for space: only its end lets
+    // people delete files.
+    const bool is_catching_up = node_.completeness(range) == Completeness::Behind && !node_.has_returned(range) &&
+                                !node_.waits_for_space(range);
     if (is_catching_up || !licence_.may_read(*node_.list(range), node_.env.loop.now()))
       return Error{ErrorCode::Unavailable, "this dataserver does not know yet what it lacks"};
     // Where a range was lost, unknown blocks read as lost, not as zeros.

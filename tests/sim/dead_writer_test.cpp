@@ -2,7 +2,9 @@
 #include <catch2/catch.hpp>
 
 #include "protocol/common/timing.h"
+#include "tests/sim/cluster/by_path.h"
 #include "tests/sim/cluster/small_files.h"
+#include "tests/sim/seeds/meta_operator.h"
 
 namespace mendfs::sim {
 namespace {
@@ -147,6 +149,31 @@ TEST_CASE("what a dead writer left beyond a gap does not come back when the next
   REQUIRE(run(scenario.world, next->fsync(opened, false)).ok());
   scenario.lose_session_of(machine);
   CHECK(scenario.content() == record('a', 6800));
+}
+
+TEST_CASE("a restore finds a dead writer's gap while a dataserver is too full to catch up", "[dead_writer]") {
+  DeadWriter scenario;
+  Cluster& cluster = scenario.cluster;
+  scenario.write_at(0, record('a'));
+  REQUIRE(scenario.sync().ok());
+  scenario.cut_off(cluster.meta());
+  scenario.write_at(7000, "stray");
+  scenario.lose_session();
+  const auto other = scenario.mount(cluster.new_client());
+  REQUIRE(run(scenario.world, make_path(*other, "/unsynced", S_IFREG | 0644, record('u', 1U << 20), false)).ok());
+  cluster.data(1).power_cut();
+  SimDisk& disk = cluster.data(1).disk();
+  disk.set_capacity(disk.capacity() - disk.space()->free_bytes + (16 << 10));
+  cluster.start(cluster.data(1));
+  scenario.world.run_for(5s);
+  REQUIRE(cluster.has_too_full_holder());
+
+  MetaOperator(cluster).restore_in_place();
+  cluster.start(cluster.meta());
+  REQUIRE(scenario.world.run_until([&] { return cluster.meta_host()->server().is_serving(); }, 60s));
+  CHECK(cluster.has_too_full_holder());
+  CHECK(scenario.read("file") == record('a'));
+  CHECK(run(scenario.world, find_path(*scenario.mount(cluster.new_client()), "/file"))->size == kRecordSize);
 }
 
 TEST_CASE("a file with gaps that was synced or closed keeps its size when its writer dies", "[dead_writer]") {

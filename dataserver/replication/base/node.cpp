@@ -129,6 +129,13 @@ bool Node::has_no_source(Range range) const {
   return found != no_source_.end() && found->second && needs_a_source(range);
 }
 
+void Node::set_waits_for_space(Range range, bool waits) {
+  if (waits)
+    waiting_for_space_.insert(range);
+  else
+    waiting_for_space_.erase(range);
+}
+
 void Node::set_no_source(Range range, bool no_source) {
   bool& known = no_source_[range];
   if (known == no_source) return;

@@ -6,6 +6,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <span>
 #include <string>
 #include <vector>
@@ -88,6 +89,9 @@ class Node {
   bool needs_a_source(Range range) const;
   /// Also true of a holder that has returned, which stays Behind until the loss is declared.
   bool has_no_source(Range range) const;
+  /// Another holder is complete, and this disk has no room for what it lacks. Remembered in memory only.
+  bool waits_for_space(Range range) const { return waiting_for_space_.contains(range); }
+  void set_waits_for_space(Range range, bool waits);
   /// Changes what the superblock says of a range and saves it.
   Task<Result<void>> set_completeness(Range range, Completeness completeness);
   /// Whether a block that nobody knows is lost: its range was declared lost when inodes went up to this one.
@@ -135,6 +139,7 @@ class Node {
   bool joined_ = false;
   bool stopped_ = false;
   std::map<Range, bool> no_source_;
+  std::set<Range> waiting_for_space_;
   std::map<Slot, std::unique_ptr<protocol::Channel>> channels_;
   MetadataGuard metadata_guard_;  // last: its coroutine uses the above
 };

@@ -140,6 +140,7 @@ Result<void> RangePull::record_answer(const protocol::ListReply& reply) {
   if (pages_ == 0 && only_cuts_) cuts_from_ = reply.position;
   pages_ += 1;
   source_was_complete_ = source_was_complete_ && reply.complete;
+  source_is_complete_ = reply.complete;
   source_is_rebuilding_ = reply.rebuilding;
   lost_below_ = reply.lost_below;
   blocks_total_ = reply.blocks_total;

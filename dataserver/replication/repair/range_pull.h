@@ -70,6 +70,8 @@ class RangePull {
   Version watermark() const { return watermark_; }
   /// The source's last word on what it may lack itself: see protocol::SyncReply.
   std::uint64_t lost_below() const { return lost_below_; }
+  /// The source's last word: it is complete now.
+  bool source_is_complete() const { return source_is_complete_; }
   /// The source's last word: it is itself being rebuilt.
   bool source_is_rebuilding() const { return source_is_rebuilding_; }
   std::uint64_t blocks_listed() const { return blocks_listed_; }
@@ -119,6 +121,7 @@ class RangePull {
   Version watermark_;
   std::uint64_t lost_below_ = 0;
   bool source_was_complete_ = true;
+  bool source_is_complete_ = false;
   bool source_is_rebuilding_ = false;
   bool is_all_listed_ = false;
   std::vector<protocol::FetchPart> without_copy_;
