@@ -16,9 +16,10 @@ std::set<Slot> choose_rescue_disks(std::vector<RescueCandidate> candidates, std:
   const auto is_volatile = [](const RescueCandidate& one) { return one.location->is_volatile; };
   if (!std::ranges::all_of(candidates, is_volatile)) std::erase_if(candidates, is_volatile);
   std::vector<RescueCandidate> chosen;
+  const auto is_safe = [&](const RescueCandidate& one) { return one.disk_id != metaserver_disk_id; };
   const auto merit = [&](const RescueCandidate& one) {
     const auto shares_host = [&](const RescueCandidate& other) { return one.location->is_same_host(*other.location); };
-    return std::tuple(std::ranges::none_of(chosen, shares_host), one.has, one.disk_id != metaserver_disk_id,
+    return std::tuple(std::ranges::none_of(chosen, shares_host), chosen.empty() && is_safe(one), one.has, is_safe(one),
                       std::ranges::count(chosen, one.disk_id, &RescueCandidate::disk_id) == 0, one.free_bytes);
   };
   std::set<Slot> slots;

@@ -22,8 +22,9 @@ struct RescueCandidate {
   std::uint64_t disk_id = 0;
   std::uint64_t free_bytes = 0;
 };
-/// Prefers, in this order: another host, a copy that is there, another disk than the metaserver's and those chosen,
-/// more space. A volatile store is chosen only if all are.
+/// One is on another disk than the metaserver's, if any is. Else it prefers, in this order: another host, a copy that
+/// is there, another disk than the metaserver's and those chosen, more space. A volatile store is chosen only if all
+/// are.
 std::set<Slot> choose_rescue_disks(std::vector<RescueCandidate> candidates, std::uint64_t metaserver_disk_id);
 
 /// Whether its log would take much longer to apply than a new export, or takes too much of a small disk.

@@ -20,6 +20,8 @@ TEST_CASE("rescue copies go to different hosts, stay where they are, and avoid w
   CHECK(choose_rescue_disks(all, 10) == Chosen{1, 3, 4});
   all[0].has = all[1].has = all[2].has = Copy;
   CHECK(choose_rescue_disks(all, 10) == Chosen{1, 2, 4});
+  all[1].disk_id = all[2].disk_id = 10;
+  CHECK(choose_rescue_disks({all[0], all[1], all[2], all[3]}, 10) == Chosen{0, 1, 3});
   CHECK(choose_rescue_disks({all[5]}, 10) == Chosen{5});
   CHECK(choose_rescue_disks({}, 10).empty());
 }
