@@ -256,6 +256,8 @@ Task<Result<Restored>> restore_if_asked(Env& env) {
   restored.is_recovery = restored.leaves_group || name == kRecovered;
   if (restored.leaves_group) MENDFS_CO_TRY_VOID(forget_gone_files(env.disk));
   if (name == kInPlace || name == kAccepted || restored.is_recovery) co_return restored;
+  // An import that broke off may have taken the last space.
+  remove_import(env);
   // A power cut must not leave the old state without the wish that says what it is. The file may be root's and
   // not synced, so it is written anew.
   if (!name.empty()) MENDFS_CO_TRY_VOID(co_await ask_for_restore(env.disk, name, restored));
