@@ -160,6 +160,12 @@ TEST_CASE("layers whose deletion has used up a reserve are freed when files on t
   CHECK(outcome.excused.contains("deletions wait for space"));
 }
 
+TEST_CASE("a file that is removed after a rescue stays away when the next restore loses power") {
+  const Outcome outcome = simulate(307589781000344);
+  CHECK(outcome.failure == "");
+  CHECK((outcome.met.has(Ingredient::Rescue) && outcome.met.has(Ingredient::WayBack)));
+}
+
 TEST_CASE("an excuse that each seed needs is beyond its bound", "[excuses]") {
   CHECK(excuse_bound("ENOSPC", 25) < 25);
   CHECK(excuse_bound("a new one", 25) < excuse_bound("ENOSPC", 25));
