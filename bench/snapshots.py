@@ -2,7 +2,7 @@
 """Usage: bench/snapshots.py [--programs DIR] [--files N] [--image-mib N] [--rounds N]
 
 What a snapshot and `mend du` cost in a folder of 1,000 files and in one of many, in turns. Each time is that of the whole
-command, so the metaserver's part is less. Then 4 KiB are written to a large file that a snapshot has.
+command, so the metaserver's part is less. Then come two diffs, and 4 KiB are written to a large file that a snapshot has.
 
   --programs DIR  the programs to measure (default: build/bin)
   --files N       in the large folder (default: 1000000)
@@ -22,6 +22,7 @@ from typing import Any
 from layers import MIB, PAGE, ROOT, fill, seconds_of, stored_bytes, write_pages
 
 FILES_IN_FOLDER = 1000
+CHANGES = 100
 
 
 def mend(*words: object) -> float:
@@ -49,7 +50,17 @@ def measure_trees(system: Any, count: int, rounds: int) -> None:
         print(f"{what}: {FILES_IN_FOLDER} files {few:.0f} ms, {count} files {many:.0f} ms, "
               f"ratio {statistics.median(pair[1] / pair[0] for pair in pairs):.2f}, "
               f"slowest {max(seconds for pair in pairs for seconds in pair) * 1000:.0f} ms")
-    print(f"mend snapshot diff of {count} files: {mend('snapshot', 'diff', large, 0):.1f} s", flush=True)
+    measure_diffs(large, count, rounds)
+
+
+def measure_diffs(top: pathlib.Path, count: int, rounds: int) -> None:
+    for where, step in (("one folder", 1), ("all over", max(count // CHANGES, 1))):
+        mend("snapshot", "create", top, f"before {where}")
+        for number in range(0, count, step)[:CHANGES]:
+            (top / str(number // FILES_IN_FOLDER) / str(number)).write_text(where)
+        mend("snapshot", "create", top, where)
+        seconds = statistics.median(mend("snapshot", "diff", top, f"before {where}", where) for _ in range(rounds))
+        print(f"mend snapshot diff of {CHANGES} changes among {count} files, {where}: {seconds:.2f} s", flush=True)
 
 
 def measure_image(system: Any, mib: int) -> None:

@@ -154,6 +154,16 @@ struct Snapshot {
     v("time", seconds_in(snapshot.time));
     v("pending", snapshot.is_pending);
     v("scheduled", snapshot.is_scheduled);
+    v("held_until", snapshot.held_until == 0 ? Json() : Json(seconds_in(snapshot.held_until)));
+  }
+};
+
+struct Schedule {
+  const protocol::Schedule& schedule;
+  void fields(Keys& v) const {
+    v("hourly", schedule.hourly);
+    v("daily", schedule.daily);
+    v("weekly", schedule.weekly);
   }
 };
 
@@ -165,7 +175,7 @@ struct Snapshots {
     for (const protocol::SnapshotInfo& snapshot : page.snapshots) snapshots.push_back(of(Snapshot{path, snapshot}));
     v("path", path);
     v("snapshots", std::move(snapshots));
-    v("schedule", of(page.schedule));
+    v("schedule", of(Schedule{page.schedule}));
     v("next", text_or_null(page.next));
   }
 };

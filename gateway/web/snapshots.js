@@ -55,7 +55,7 @@ function snapshotRow(path, one, isAdmin, refresh) {
     one.pending ? [one.name, el("span", { class: "more" }, "  waits for a dataserver")]
       : el("a", { class: "folder", href: linkTo([...folder, DOOR, one.name]) }, one.name),
     one.path !== null && bytes(one.bytes), one.path !== null && plural(one.files, "file"),
-    `${time(one.time)}${one.scheduled ? ", by schedule" : ""}`,
+    `${time(one.time)}${one.scheduled ? ", by schedule" : ""}${one.held_until ? `, held until ${time(one.held_until)}` : ""}`,
     one.isBelow ? el("a", { href: linkToTab(folder, "snapshots") }, one.path) : isOwn ? "this folder" : "a folder above",
     isAdmin && isOwn && action("Delete", drop, refresh, { "aria-label": `Delete ${one.name}` }),
   ];

@@ -51,19 +51,42 @@ Result<FolderReply> ask_at(int folder, const std::string& packed) {
   return error_from_errno(errno, "the mount does not answer");
 }
 
-Result<FolderReply> ask_through_mount(const std::string& typed, FolderRequest request) {
+Result<std::filesystem::path> resolved_path(const std::string& typed) {
   std::error_code error;
   std::filesystem::path path = std::filesystem::absolute(typed, error);
   if (!error) path = std::filesystem::weakly_canonical(path, error);
   if (error) return error_from_errno(error.value(), "cannot get there");
-  if (!path.has_filename()) path = path.parent_path();
+  return path.has_filename() ? path : path.parent_path();
+}
+
+/// Returns the second path of an operation, or null.
+std::string* destination_in(protocol::FolderOperation& operation) {
+  if (auto* const restore = std::get_if<folder_op::RestoreTrashTo>(&operation)) return &restore->to;
+  auto* const plan = std::get_if<folder_op::PlanRestore>(&operation);
+  return plan != nullptr && plan->to ? &*plan->to : nullptr;
+}
+
+/// Makes a typed path begin at `top`.
+Result<void> begin_path_at(const std::filesystem::path& top, std::string& path) {
+  MENDFS_TRY(const std::filesystem::path whole, resolved_path(path));
+  const Result<std::vector<std::filesystem::path>> tops = tops_for(whole);
+  if (!tops.ok() || std::ranges::count(*tops, top) == 0)
+    return Error{ErrorCode::InvalidArgument, "--to must name a folder in the same mount"};
+  path = whole.lexically_relative(top).string();
+  return {};
+}
+
+Result<FolderReply> ask_through_mount(const std::string& typed, FolderRequest request) {
+  MENDFS_TRY(const std::filesystem::path path, resolved_path(typed));
   MENDFS_TRY(const std::vector<std::filesystem::path> tops, tops_for(path));
   for (const std::filesystem::path& top : tops) {
     const int folder = ::open(top.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (folder < 0) continue;
     request.path = path.lexically_relative(top).string();
     if (level_in_use() < newest_level()) (void)ask_at(folder, "");
-    Result<FolderReply> reply = ask_at(folder, pack(request));
+    std::string* const to = destination_in(request.operation);
+    const Result<void> is_near = to != nullptr ? begin_path_at(top, *to) : Result<void>();
+    Result<FolderReply> reply = is_near.ok() ? ask_at(folder, pack(request)) : is_near.error();
     ::close(folder);
     return reply;
   }
@@ -98,6 +121,8 @@ Task<Result<FolderReply>> ask_for_page(Servers* servers, Target target, FolderRe
   Result<FolderReply> reply = Error{};
   if (target.is_in_mount) {
     reply = ask_through_mount(target.path, std::move(request));
+  } else if (const std::string* to = destination_in(request.operation); to != nullptr && !to->starts_with('/')) {
+    reply = Error{ErrorCode::InvalidArgument, "name both paths in a mount, or both from the root"};
   } else {
     request.path = target.path;
     request.client = "mend";

@@ -33,10 +33,21 @@ Task<Outcome> list_trash(FolderCommand command, folder_op::ListTrash listing) {
   co_return command.done(TrashJson{*reply}, describe_trash(command.target.path, *reply));
 }
 
-Task<Outcome> restore_from_trash(FolderCommand command, folder_op::RestoreTrash restore) {
-  const Result<FolderReply> reply = co_await command.ask(restore);
+struct TrashRestoreOptions {
+  bool all = false;
+  bool is_dry_run = false;
+  std::optional<std::string> to;
+};
+
+Task<Outcome> restore_from_trash(FolderCommand command, TrashRestoreOptions options) {
+  protocol::FolderOperation operation = folder_op::RestoreTrash{options.all};
+  if (options.to) operation = folder_op::RestoreTrashTo{options.all, *options.to};
+  if (options.is_dry_run) operation = folder_op::PlanRestore{options.all, options.to};
+  const Result<FolderReply> reply = co_await command.ask(std::move(operation));
   if (!reply.ok()) co_return complain(reply.error());
-  co_return command.done(RestoredJson{*reply}, describe_restore(command.target.path, *reply, restore.all));
+  const std::string& path = command.target.path;
+  if (options.is_dry_run) co_return command.done(PlannedJson{*reply}, describe_plan(path, *reply));
+  co_return command.done(RestoredJson{*reply}, describe_restore(path, *reply, options.all, options.to));
 }
 
 Task<Outcome> empty_trash(FolderCommand command, folder_op::EmptyTrash empty) {
@@ -88,6 +99,9 @@ void add_folder_commands(CLI::App& group, Choice& choice) {
       choice);
   auto& restoring = add_folder_options(restore, restore_from_trash, "The file or folder", choice);
   restore.add_flag("--all", restoring.all, "Also what was deleted there before the last deletion");
+  restore.add_flag("--dry-run", restoring.is_dry_run, "Say what would come back, and change nothing");
+  restore.add_option("--to", restoring.to, "Into this folder, which exists, in place of the one that PATH is in")
+      ->type_name("FOLDER");
   CLI::App& empty = add_command(
       trash, "empty", "Drops what the trash has of a path and all below it, for good. Users drop their own.", choice);
   add_folder_options(empty, empty_trash, "The file or folder", choice);

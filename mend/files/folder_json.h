@@ -118,6 +118,16 @@ struct RestoredJson {
   }
 };
 
+struct PlannedJson {
+  const protocol::FolderReply& reply;
+  template <class V>
+  void fields(V& v) const {
+    v.flat(AmountJson{reply.path, reply.amount});
+    v("first_entries", views_of<TrashEntryJson>(reply, reply.entries));
+    v("beside_count", reply.beside_count);
+  }
+};
+
 struct SnapshotJson {
   const protocol::FolderReply& reply;
   const protocol::SnapshotInfo& snapshot;
@@ -129,7 +139,19 @@ struct SnapshotJson {
     v("scheduled", snapshot.is_scheduled);
     v("inherited", snapshot.is_inherited);
     v("frees_bytes", snapshot.frees);
+    if (snapshot.held_until != 0) v("held_until_ns", std::to_string(snapshot.held_until));
     if (!snapshot.is_inherited) v.flat(AmountJson{protocol::joined_path(reply.path, snapshot.path), snapshot.amount});
+  }
+};
+
+struct ScheduleCountsJson {
+  const protocol::Schedule& schedule;
+  template <class V>
+  void fields(V& v) const {
+    v("hourly", schedule.hourly);
+    v("daily", schedule.daily);
+    v("weekly", schedule.weekly);
+    v("hold_seconds", schedule.hold / 1'000'000'000);
   }
 };
 
@@ -139,7 +161,7 @@ struct SnapshotsJson {
   void fields(V& v) const {
     v("path", reply.path);
     v("snapshots", views_of<SnapshotJson>(reply, reply.snapshots));
-    v("schedule", reply.schedule);
+    v("schedule", ScheduleCountsJson{reply.schedule});
     v("held_bytes", reply.held_by_snapshots);
   }
 };
@@ -149,7 +171,7 @@ struct ScheduleJson {
   template <class V>
   void fields(V& v) const {
     v("path", reply.path);
-    v.flat(reply.schedule);
+    v.flat(ScheduleCountsJson{reply.schedule});
   }
 };
 

@@ -146,11 +146,13 @@ std::string describe_trash(const std::string& path, const FolderReply& reply) {
   return lines + gaps_text(reply);
 }
 
-std::string describe_restore(const std::string& path, const FolderReply& reply, bool was_all) {
-  std::string lines = fmt::format("{}: restored {}\n", as_one_line(path), amount_text(reply.amount));
+std::string describe_restore(const std::string& path, const FolderReply& reply, bool was_all,
+                             const std::optional<std::string>& to) {
+  std::string lines = fmt::format("{}: restored {}{}\n", as_one_line(path), amount_text(reply.amount),
+                                  to ? " into " + as_one_line(*to) : "");
   for (const FolderReply::Beside& beside : reply.beside)
-    lines += fmt::format("{} is taken: restored beside it as {}\n", as_one_line(joined_path(path, beside.path)),
-                         as_one_line(beside.name));
+    lines += fmt::format("{} is taken{}: restored beside it as {}\n", as_one_line(joined_path(path, beside.path)),
+                         to ? " there" : "", as_one_line(beside.name));
   if (reply.beside_count > reply.beside.size())
     lines +=
         fmt::format("And so {} more, each with .restored in its name.\n", reply.beside_count - reply.beside.size());
@@ -158,7 +160,18 @@ std::string describe_restore(const std::string& path, const FolderReply& reply, 
     lines += fmt::format(
         "{} in the trash, from earlier deletions. {} {}\n", count_of(reply.left, "name stays", "names stay"),
         was_all ? "To see what they are: mend trash list" : "To get all back: mend trash restore --all",
-        as_one_line(path));
+        as_one_line(path) + (to && !was_all ? " --to " + as_one_line(*to) : ""));
+  return lines + gaps_text(reply);
+}
+
+std::string describe_plan(const std::string& path, const FolderReply& reply) {
+  std::string lines = fmt::format("{}: would restore {}\n", as_one_line(path), amount_text(reply.amount));
+  for (const TrashEntry& entry : reply.entries) lines += as_one_line(joined_path(path, entry.path)) + "\n";
+  if (reply.amount.files > reply.entries.size())
+    lines += fmt::format("And {} more.\n", reply.amount.files - reply.entries.size());
+  if (reply.beside_count > 0)
+    lines += fmt::format("{} taken, and would get .restored at the end.\n",
+                         count_of(reply.beside_count, "name is", "names are"));
   return lines + gaps_text(reply);
 }
 

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -31,7 +32,9 @@ std::string amount_text(const protocol::Amount& amount);
 // These return whole lines. `path` is as the user has typed it.
 std::string describe_settings(const protocol::FolderReply& reply);
 std::string describe_trash(const std::string& path, const protocol::FolderReply& reply);
-std::string describe_restore(const std::string& path, const protocol::FolderReply& reply, bool was_all);
+std::string describe_restore(const std::string& path, const protocol::FolderReply& reply, bool was_all,
+                             const std::optional<std::string>& to = std::nullopt);
+std::string describe_plan(const std::string& path, const protocol::FolderReply& reply);
 std::string describe_versions(const std::string& path, const protocol::FolderReply& reply);
 
 /// For --json: a number beyond 32 bits becomes a string, as in the answers of servers.

@@ -20,6 +20,7 @@ struct ScheduleOptions {
   std::optional<std::uint32_t> hourly;
   std::optional<std::uint32_t> daily;
   std::optional<std::uint32_t> weekly;
+  std::int64_t hold = 0;
   bool is_off = false;
 };
 
@@ -28,7 +29,10 @@ std::string schedule_text(const protocol::Schedule& schedule) {
   for (const auto& [count, word] :
        {std::pair(schedule.hourly, "hourly"), std::pair(schedule.daily, "daily"), std::pair(schedule.weekly, "weekly")})
     if (count > 0) kept += fmt::format("{}{} {}", kept.empty() ? "" : ", ", count, word);
-  return kept.empty() ? "no snapshots are scheduled" : "the schedule keeps " + kept;
+  if (kept.empty()) return "no snapshots are scheduled";
+  if (schedule.hold == 0) return "the schedule keeps " + kept;
+  return fmt::format("the schedule keeps {}. It holds each for {}, or as long as it keeps it if that is shorter", kept,
+                     time_span_text(schedule.hold));
 }
 
 std::string describe_snapshots(const std::string& path, const FolderReply& reply) {
@@ -37,6 +41,7 @@ std::string describe_snapshots(const std::string& path, const FolderReply& reply
     std::string what = snapshot.is_inherited ? "of a folder above" : amount_text(snapshot.amount);
     if (!snapshot.path.empty()) what += ", of " + protocol::joined_path(path, as_one_line(snapshot.path));
     if (snapshot.frees) what += "; deleting it frees about " + bytes_text(*snapshot.frees);
+    if (snapshot.held_until != 0) what += "; held until " + moment_text(snapshot.held_until);
     lines += fmt::format("{}  {:<24}  {}{}\n", moment_text(snapshot.time), as_one_line(snapshot.name), what,
                          snapshot.is_pending ? "  (pending: mend status says why)" : "");
   }
@@ -70,6 +75,15 @@ Task<Outcome> delete_snapshot(FolderCommand command, folder_op::DeleteSnapshot d
   co_return command.done(SnapshotJson{*reply, reply->snapshots.at(0)}, std::move(line));
 }
 
+Task<Outcome> hold_snapshot(FolderCommand command, folder_op::HoldSnapshot hold) {
+  const Result<FolderReply> reply = co_await command.ask(hold);
+  if (!reply.ok()) co_return complain(reply.error());
+  const protocol::SnapshotInfo& snapshot = reply->snapshots.at(0);
+  std::string line = fmt::format("{}: snapshot {} is held until {}.\n", as_one_line(command.target.path),
+                                 as_one_line(hold.name), moment_text(snapshot.held_until));
+  co_return command.done(SnapshotJson{*reply, snapshot}, std::move(line));
+}
+
 Task<Outcome> compare_snapshots(FolderCommand command, folder_op::CompareSnapshots compare) {
   const Result<FolderReply> reply = co_await command.ask(compare);
   if (!reply.ok()) co_return complain(reply.error());
@@ -83,10 +97,14 @@ Task<Outcome> compare_snapshots(FolderCommand command, folder_op::CompareSnapsho
 }
 
 Task<Outcome> set_or_show_schedule(FolderCommand command, ScheduleOptions options) {
-  const protocol::Schedule wanted{options.hourly.value_or(0), options.daily.value_or(0), options.weekly.value_or(0)};
+  const protocol::Schedule wanted{options.hourly.value_or(0), options.daily.value_or(0), options.weekly.value_or(0),
+                                  options.hold};
+  if (wanted.hold != 0 && wanted.count() == 0)
+    co_return complain({ErrorCode::InvalidArgument, "--hold needs the schedule too: --hourly, --daily or --weekly"});
   protocol::FolderOperation operation = folder_op::ListSnapshots();
   if (options.hourly || options.daily || options.weekly || options.is_off)
     operation = folder_op::ScheduleSnapshots{wanted};
+  if (wanted.hold != 0) operation = folder_op::ScheduleHeldSnapshots{wanted};
   const Result<FolderReply> reply = co_await command.ask(std::move(operation));
   if (!reply.ok()) co_return complain(reply.error());
   std::string line = fmt::format("{}: {}.\n", as_one_line(command.target.path), schedule_text(reply->schedule));
@@ -95,6 +113,16 @@ Task<Outcome> set_or_show_schedule(FolderCommand command, ScheduleOptions option
 
 void add_snapshot_name(CLI::App& app, std::string& name) {
   app.add_option("name", name, "The snapshot")->type_name("NAME")->required();
+}
+
+CLI::Option* add_hold_time(CLI::App& app, const char* flag, std::int64_t& length, const char* description) {
+  const auto refusal = [](const std::string& text) {
+    const Result<std::int64_t> time = parse_retention(text);
+    return std::string(
+        time && Duration(*time) >= std::chrono::seconds(1) ? "" : "write a time like 24h or 90d, up to 3650d");
+  };
+  const auto take = [&length](const std::string& text) { length = *parse_retention(text); };
+  return app.add_option_function<std::string>(flag, take, description)->type_name("TIME")->check(refusal);
 }
 
 void add_snapshot_schedule(CLI::App& group, Choice& choice) {
@@ -113,6 +141,7 @@ void add_snapshot_schedule(CLI::App& group, Choice& choice) {
   add_count("--hourly", options.hourly, "hours");
   add_count("--daily", options.daily, "days");
   add_count("--weekly", options.weekly, "weeks");
+  add_hold_time(app, "--hold", options.hold, "Hold each for so long, but no longer than it is kept")->excludes(off);
 }
 
 }  // namespace
@@ -127,6 +156,11 @@ void add_snapshot(CLI::App& app, Choice& choice) {
   add_folder_options(listing, list_snapshots, "The folder", choice);
   CLI::App& deletion = add_command(group, "delete", "Deletes a snapshot, for good.", choice);
   add_snapshot_name(deletion, add_folder_options(deletion, delete_snapshot, "The folder", choice).name);
+  CLI::App& hold = add_command(
+      group, "hold", "Keeps a snapshot from being deleted, even with the key. A hold cannot be shortened.", choice);
+  folder_op::HoldSnapshot& held = add_folder_options(hold, hold_snapshot, "The folder", choice);
+  add_snapshot_name(hold, held.name);
+  add_hold_time(hold, "--for", held.length, "How long from now on, as in 90d")->required();
   add_snapshot_schedule(group, choice);
   CLI::App& diff =
       add_command(group, "diff", "Lists the paths that were added, removed or modified since a snapshot.", choice);

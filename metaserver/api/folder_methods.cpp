@@ -168,7 +168,15 @@ FolderMethods::Answer FolderMethods::handle(Subject& subject, folder_op::ListTra
 }
 
 FolderMethods::Answer FolderMethods::handle(Subject& subject, folder_op::RestoreTrash restore) {
-  return editor_.restore(subject, restore.all);
+  return editor_.restore(subject, restore.all, std::nullopt);
+}
+
+FolderMethods::Answer FolderMethods::handle(Subject& subject, folder_op::RestoreTrashTo restore) {
+  return editor_.restore(subject, restore.all, std::move(restore.to));
+}
+
+FolderMethods::Answer FolderMethods::handle(Subject& subject, folder_op::PlanRestore plan) {
+  return editor_.plan_restore(subject, plan.all, std::move(plan.to));
 }
 
 FolderMethods::Answer FolderMethods::handle(Subject& subject, folder_op::EmptyTrash) { return editor_.empty(subject); }

@@ -34,6 +34,8 @@ class FolderMethods {
   Answer handle(Subject& subject, protocol::folder_op::Set set);
   Answer handle(Subject& subject, protocol::folder_op::ListTrash);
   Answer handle(Subject& subject, protocol::folder_op::RestoreTrash restore);
+  Answer handle(Subject& subject, protocol::folder_op::RestoreTrashTo restore);
+  Answer handle(Subject& subject, protocol::folder_op::PlanRestore plan);
   Answer handle(Subject& subject, protocol::folder_op::EmptyTrash);
   Answer handle(Subject& subject, protocol::folder_op::ListVersions);
   Answer handle(Subject& subject, protocol::folder_op::RestoreVersion restore);

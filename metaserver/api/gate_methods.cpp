@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "answers/checkpoints.h"
+#include "metaserver/group/holds.h"
 #include "metaserver/group/way_back.h"
 #include "rpc/answer.h"
 
@@ -61,6 +62,10 @@ Task<Result<rpc::Value>> GateMethods::held() {
 
 Task<Result<rpc::Value>> GateMethods::accept() {
   const bool was_held = gate_.is_closed();
+  MENDFS_CO_TRY(const RestoreRecord last, leading_.names.last_restore());
+  if (was_held && last.has_dropped_hold)
+    MENDFS_CO_TRY_VOID(
+        take_permit(leading_.env.disk, "allow-accept", "this would free a held snapshot that the restore has dropped"));
   MENDFS_CO_TRY_VOID(co_await gate_.open());
   co_return rpc::Value(was_held);
 }

@@ -206,6 +206,7 @@ Task<Result<answers::Verdict>> HealthMethods::verdict(std::uint64_t seconds) {
   MENDFS_CO_TRY(Health found, gather());
   found.unreadable_files = count.files;
   found.unreadable_in_trash = count.in_trash;
+  found.unreadable_in_held_snapshots = count.in_held_snapshots;
   found.unchecked = count.unchecked;
   co_return describe_verdict(judge(found), found);
 }

@@ -29,7 +29,7 @@ bool is_of_files_or_sessions(const Command& command) {
                    UpdateVersion, KeepBytes, MakeCopy, MoveData, DropDeleted, TakeData, TakePlace, EndFollowing,
                    CountInodes, ChangeUser, CountNames, SetFolder, DropTrash, RestoreTrash, RestoreVersion, ThawFile,
                    SettleCopy, TidyLayer, EndMerge, TakeSnapshot, AdvanceSnapshot, SetSchedule, TrashOrphans, EndCensus,
-                   LogRunningTime, SetAudit, ChangeShare>(command.body);
+                   LogRunningTime, SetAudit, ChangeShare, HoldSnapshot>(command.body);
 }
 
 /// Whether it is a step of long work, which reads many records and may as well come a moment later.

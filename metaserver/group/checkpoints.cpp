@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "answers/checkpoints.h"
+#include "base/text.h"
 #include "metaserver/group/gone_files.h"
 #include "metaserver/group/way_back.h"
 #include "rpc/answer.h"
@@ -179,6 +180,7 @@ Task<Result<rpc::Value>> Checkpoints::restore(Parameters parameters) {
   MENDFS_CO_TRY_VOID(check_alone(name));
   co_await until_changes_are_told(&env_.loop, &member_.names());
   MENDFS_CO_TRY_VOID(check_alone(name));
+  MENDFS_CO_TRY_VOID(co_await check_keeps_holds(name, std::move(usable->holds)));
   MENDFS_CO_TRY(std::string saved, co_await save_present(name));
   MENDFS_CO_TRY(const std::uint64_t epoch, member_.names().epoch());
   MENDFS_CO_TRY(std::optional<ClusterRecord> cluster, member_.names().cluster());
@@ -193,6 +195,16 @@ Task<Result<rpc::Value>> Checkpoints::restore(Parameters parameters) {
   MENDFS_CO_TRY_VOID(co_await ask_for_restore(env_.disk, name, std::move(present)));
   scope_.spawn(start_anew(std::move(name), std::move(turn)));
   co_return rpc::Value(std::move(saved));
+}
+
+Task<Result<void>> Checkpoints::check_keeps_holds(std::string name, Holds its) {
+  MENDFS_CO_TRY(const Holds holds, co_await find_holds(member_.names(), env_.loop.wall_now()));
+  const SnapshotId dropped = find_dropped_hold(holds, its);
+  if (dropped == 0) co_return Result<void>();
+  MENDFS_CO_TRY(const std::optional<SnapshotRecord> snapshot, member_.names().snapshot(dropped));
+  co_return take_permit(env_.disk, "allow-restore",
+                        fmt::format("the checkpoint {} lacks the hold of the snapshot {}", name,
+                                    as_one_line(snapshot.value_or(SnapshotRecord()).name)));
 }
 
 /// The way back from the wrong checkpoint. Nothing: there are no names yet.

@@ -44,6 +44,7 @@ class Checkpoints {
   Result<bool> is_restore_accepted();
   Task<Result<void>> note_accepted();
   Result<void> check_not_given_up(const std::string& name, const CheckpointFacts& facts);
+  Task<Result<void>> check_keeps_holds(std::string name, Holds its);
   Result<void> check_alone(const std::string& name);
   Task<void> start_anew(std::string name, Mutex::Lock turn);
 

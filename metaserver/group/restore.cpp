@@ -103,6 +103,7 @@ Task<Result<CheckpointFacts>> facts_of_checkpoint(Env& env, std::string name) {
   CheckpointFacts facts;
   if (cluster) facts.cluster = cluster->cluster;
   MENDFS_CO_TRY(facts.epoch, names.epoch());
+  MENDFS_CO_TRY(facts.holds, co_await find_holds(names, env.loop.wall_now()));
   // The start of a leader changes nothing, and belongs to the epoch that follows it.
   MENDFS_CO_TRY(const std::optional<std::string> start, kv->get(keys::start_index()));
   facts.index = names.applied_index();

@@ -15,6 +15,7 @@
 #include "block/types.h"
 #include "env/env.h"
 #include "env/task.h"
+#include "metaserver/group/holds.h"
 #include "metaserver/log/log.h"
 
 namespace mendfs::metaserver {
@@ -48,6 +49,7 @@ struct CheckpointFacts {
   ClusterId cluster;
   std::uint64_t epoch = 0;
   LogIndex index = 0;
+  Holds holds = {};
 };
 /// Reads all of it. NotFound: there is no such checkpoint; Corruption: it is
 /// damaged.

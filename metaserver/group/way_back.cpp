@@ -13,6 +13,7 @@
 
 #include "base/page_size.h"
 #include "env/future.h"
+#include "metaserver/group/holds.h"
 #include "metaserver/group/restore.h"
 #include "metaserver/namespace/tree_walk.h"
 
@@ -60,6 +61,13 @@ Result<void> add_later_growth(Namespace& saved, PendingCuts& file) {
   std::optional<protocol::Truncate>& truncate = (file.record.truncate ? file.record : file.before.back()).truncate;
   if (truncate) truncate->size = std::max(truncate->size, record.attributes.size);
   return {};
+}
+
+Task<Result<Holds>> find_saved_holds(Env& env, std::string name) {
+  MENDFS_CO_TRY(const std::unique_ptr<Kv> kv, open_saved(env, name));
+  Namespace saved(*kv);
+  MENDFS_CO_TRY_VOID(saved.load());
+  co_return co_await find_holds(saved, env.loop.wall_now());
 }
 
 }  // namespace
@@ -117,6 +125,19 @@ Task<Result<std::vector<protocol::CutRecord>>> find_untold_in_checkpoint(Env& en
     }
   }
   co_return records;
+}
+
+Task<Result<bool>> has_dropped_hold(Env& env, Namespace& present) {
+  const std::vector<std::string> names = saved_checkpoints(env.disk);
+  for (const std::string& name : names) {
+    const Result<Holds> holds = co_await find_saved_holds(env, name);
+    if (!holds.ok()) continue;
+    for (const auto& hold : *holds) {
+      MENDFS_CO_TRY(const std::optional<SnapshotRecord> own, present.snapshot(hold.first));
+      if (!own || own->is_deleted()) co_return true;
+    }
+  }
+  co_return false;
 }
 
 Task<Result<OnlyInCheckpoint>> find_only_in_checkpoint(Env& env, Namespace& present, std::string name, Time deadline) {

@@ -26,6 +26,9 @@ Task<Result<void>> accept_here(Disk& disk, std::uint64_t epoch);
 /// none if it is of another filesystem than `cluster`, or from before a restore that was accepted.
 Task<Result<std::vector<protocol::CutRecord>>> find_untold_in_checkpoint(Env& env, ClusterId cluster, std::string name);
 
+/// Whether a saved checkpoint has a held snapshot that `present` lacks. One that cannot be opened is no way back.
+Task<Result<bool>> has_dropped_hold(Env& env, Namespace& present);
+
 /// What a checkpoint has, and the present metadata has neither under a name nor in its trash.
 struct OnlyInCheckpoint {
   static constexpr std::size_t kNamedMax = 20;

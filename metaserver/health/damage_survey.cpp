@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "base/page_size.h"
+#include "metaserver/group/holds.h"
 #include "metaserver/health/file_loss.h"
 #include "protocol/common/timing.h"
 #include "protocol/control/control_call.h"
@@ -110,6 +111,10 @@ Task<void> DamageSurvey::run_counts() {
   while (ended_ < wanted_) {
     ++begun_;
     const Result<void> done = co_await count_all();
+    const std::uint64_t in_snapshots = in_snapshots_so_far_.size();
+    const Result<std::uint64_t> held = co_await count_held(std::exchange(in_snapshots_so_far_, {}));
+    last_.in_held_snapshots = held.ok() ? *held : 0;
+    found_so_far_ += in_snapshots - last_.in_held_snapshots;
     last_.files = done.ok() ? found_so_far_ : std::max(last_.files, found_so_far_);
     last_.unchecked = done.ok() ? "" : done.error().message;
     if (done.ok()) trashed_ = trashed_so_far_;
@@ -145,7 +150,7 @@ Task<Result<void>> DamageSurvey::count_all() {
   }
   for (const InodeNumber number : gone) unmended_.erase(number);
   news_counted_ = news;
-  if (found_so_far_ == 0 && trashed_so_far_.count == 0 && news == news_)
+  if (found_so_far_ == 0 && in_snapshots_so_far_.empty() && trashed_so_far_.count == 0 && news == news_)
     losses_rest_until_ = leading_.loop.now() + kHarmlessLossesRest;
   co_return Result<void>();
 }
@@ -166,12 +171,38 @@ Task<Result<void>> DamageSurvey::count_page(std::vector<protocol::Attributes> fi
   MENDFS_CO_TRY(const std::vector<Harm> harms, co_await examine(kept));
   for (std::size_t i = 0; i < kept.size(); ++i) {
     if (harms[i] == Harm::None || protocol::is_layer(kept[i].mode)) continue;
-    if (!in_trash.contains(kept[i].inode))
+    if (kept[i].link_count > 0)
       ++found_so_far_;
+    else if (!in_trash.contains(kept[i].inode))
+      in_snapshots_so_far_.insert(kept[i].inode);
     else if (++trashed_so_far_.count <= kTrashedWatchedMax)
       trashed_so_far_.some.push_back(kept[i].inode);
   }
   co_return Result<void>();
+}
+
+/// Counts those of these files that a held snapshot has. Nobody can delete them to be rid of the damage.
+Task<Result<std::uint64_t>> DamageSurvey::count_held(std::set<InodeNumber> files) {
+  if (files.empty()) co_return std::uint64_t{0};
+  MENDFS_CO_TRY(const Holds holds, co_await find_holds(leading_.names, leading_.loop.wall_now()));
+  if (holds.empty()) co_return std::uint64_t{0};
+  const auto is_held = [&](SnapshotId id) { return holds.contains(id); };
+  std::set<InodeNumber> held;
+  for (const InodeNumber file : files) {
+    co_await turn_for_long(leading_.loop);
+    const Result<std::vector<SnapshotId>> sharing = leading_.names.snapshots_sharing(file);
+    if (sharing.ok() && std::ranges::any_of(*sharing, is_held)) held.insert(file);
+  }
+  for (std::string after; held.size() < files.size();) {
+    co_await turn_for_long(leading_.loop);
+    const auto read_page = [&] { return leading_.names.saved_files(after, page_size(kFilesSurveyedAtOnce)); };
+    MENDFS_CO_TRY(const std::vector<SavedFile> page, co_await leading_.names.without_blocking(read_page));
+    if (page.empty()) break;
+    after = page.back().key;
+    for (const SavedFile& saved : page)
+      if (files.contains(saved.holder) && std::ranges::any_of(saved.snapshots, is_held)) held.insert(saved.holder);
+  }
+  co_return std::uint64_t{held.size()};
 }
 
 Task<Result<bool>> DamageSurvey::look_for_suspects() {

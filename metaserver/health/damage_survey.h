@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <tuple>
 #include <vector>
@@ -35,6 +36,7 @@ class DamageSurvey {
   struct Count {
     std::uint64_t files = 0;
     std::uint64_t in_trash = 0;                              // not among `files`
+    std::uint64_t in_held_snapshots = 0;                     // likewise
     std::string unchecked = "the first check is under way";  // why there may be more; empty: there are not
   };
   /// Counts anew. If that is not done by the deadline it goes on, and the answer is what is known so far:
@@ -64,6 +66,7 @@ class DamageSurvey {
   Task<void> run_counts();
   Task<Result<void>> count_all();
   Task<Result<void>> count_page(std::vector<protocol::Attributes> files);
+  Task<Result<std::uint64_t>> count_held(std::set<InodeNumber> files);
   std::uint64_t count_restored();
   Task<Result<void>> ask_for_unmended(Slot slot, std::string address, Time deadline);
   void forget(const Doubt& mended);
@@ -79,7 +82,8 @@ class DamageSurvey {
   std::uint64_t news_ = 0;                // grows with each report of damage and each change of the losses
   std::uint64_t news_counted_ = 0;        // as of the beginning of the last whole count
   Count last_;
-  std::uint64_t found_so_far_ = 0;  // by the count that runs
+  std::uint64_t found_so_far_ = 0;             // by the count that runs
+  std::set<InodeNumber> in_snapshots_so_far_;  // only snapshots have these, so they are not among the found yet
   /// Files that only the trash has, and that cannot be read.
   struct Trashed {
     std::uint64_t count = 0;

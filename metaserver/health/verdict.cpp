@@ -90,6 +90,9 @@ class Judge {
     if (health_.unreadable_in_trash > 0)
       add(Note, "files", counted(health_.unreadable_in_trash, "file", "files") + " in the trash cannot be read",
           "`mend damaged --trash` lists them. Restoring them does not mend them.");
+    if (const std::uint64_t held = health_.unreadable_in_held_snapshots; held > 0)
+      add(Note, "files", counted(held, "file", "files") + " in held snapshots cannot be read",
+          "`mend damaged` lists them. They go with their snapshots, when the holds are over.");
     if (has_no_source)
       add(Bad, "copies", "No dataserver has a complete copy of some blocks",
           "Start the dataservers with the disks that they had. If those are gone, give the blocks up with `mend "

@@ -75,8 +75,9 @@ struct Health {
   std::optional<std::int64_t> restore_hours_left;
   std::uint64_t held_by_snapshots = 0;  // bytes that no live file has
   std::uint64_t unreadable_files = 0;
-  std::uint64_t unreadable_in_trash = 0;  // not among these
-  std::string unchecked;                  // why there may be more of them; empty: all were counted
+  std::uint64_t unreadable_in_trash = 0;           // not among these
+  std::uint64_t unreadable_in_held_snapshots = 0;  // likewise
+  std::string unchecked;                           // why there may be more of them; empty: all were counted
 };
 
 struct Finding {

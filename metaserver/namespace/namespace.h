@@ -302,6 +302,10 @@ class Namespace {
   Result<protocol::Attributes> directory_in(const SnapshotRecord& snapshot, InodeNumber directory);
   /// In a snapshot, or as it is now.
   Result<SeenInode> see(InodeNumber number);
+  /// Whether all below a directory is certain to be as it was in the snapshot. `directory`: its live number.
+  Result<bool> is_unchanged_since(const SnapshotRecord& snapshot, InodeNumber directory);
+  /// The snapshots that read the bytes of this file as they are now. Those that were saved: saved_files().
+  Result<std::vector<SnapshotId>> snapshots_sharing(InodeNumber inode);
   Result<protocol::Schedule> schedule(InodeNumber folder);
   Result<std::map<InodeNumber, protocol::Schedule>> schedules(InodeNumber after, std::size_t count_max);
   /// A snapshot has the present bytes of the file: ThawFile comes before a write.

@@ -7,6 +7,7 @@
 
 #include "metaserver/namespace/namespace.h"
 #include "metaserver/namespace/records/state_keys.h"
+#include "metaserver/namespace/tables/change_marks.h"
 #include "metaserver/namespace/tables/covers.h"
 #include "metaserver/namespace/tables/inodes.h"
 #include "metaserver/namespace/tables/saved.h"
@@ -131,6 +132,16 @@ Result<Attributes> Namespace::directory_in(const SnapshotRecord& snapshot, Inode
   MENDFS_TRY(const SnapshotView view, SnapshotView::into(state_, snapshot, origin));
   MENDFS_TRY(SeenInode seen, view.inode());
   return std::move(seen.record.attributes);
+}
+
+Result<bool> Namespace::is_unchanged_since(const SnapshotRecord& snapshot, InodeNumber directory) {
+  return metaserver::is_unchanged_since(state_, directory, snapshot);
+}
+
+Result<std::vector<SnapshotId>> Namespace::snapshots_sharing(InodeNumber inode) {
+  MENDFS_TRY(const InodeRecord file, load_inode(state_, inode));
+  MENDFS_TRY(const Cover cover, cover_of_bytes(state_, file));
+  return snapshots_in(state_, cover);
 }
 
 Result<protocol::Schedule> Namespace::schedule(InodeNumber folder) {

@@ -161,7 +161,7 @@ Task<Result<void>> NewerData::drop_deleted_snapshots() {
       }
       // Those that it is past are refused.
       for (const AdvanceSnapshot::Step step : {AdvanceSnapshot::Step::Hide, AdvanceSnapshot::Step::Release})
-        changes.emplace_back(AdvanceSnapshot{id, step});
+        changes.emplace_back(AdvanceSnapshot{id, step, snapshot.hold});
     }
     MENDFS_CO_TRY_VOID(co_await submit_all(std::move(changes)));
   }

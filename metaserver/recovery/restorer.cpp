@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "metaserver/group/restore.h"
+#include "metaserver/group/way_back.h"
 #include "metaserver/recovery/live_leader.h"
 #include "metaserver/recovery/newer_data.h"
 #include "protocol/common/timing.h"
@@ -88,7 +89,8 @@ Task<Result<void>> Restorer::take_newer_data(Waiting waiting) {
   NewerData newer_data(leading_, calls_, std::move(waiting), leadership_.absent());
   MENDFS_CO_TRY_VOID(co_await newer_data.take());
   if (leading_.names.level() >= EndRestore::kSince) {
-    Command::Body body = EndRestore{};
+    MENDFS_CO_TRY(const bool has_dropped, co_await has_dropped_hold(leading_.env, leading_.names));
+    Command::Body body = EndRestore{has_dropped};
     MENDFS_CO_TRY_VOID(co_await leading_.commit_durable(std::move(body)));
   }
   const Result<void> replaced = co_await replace_ended_pools();

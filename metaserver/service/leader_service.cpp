@@ -75,7 +75,7 @@ struct LeaderService::Parts {
         merger(leading, cuts, sessions),
         layers(leading, gate, calls, sessions, settler, merger),
         clones(leading, settler),
-        snapshots(leading, gate, sessions, delegations, settler),
+        snapshots(leading, gate, clock, sessions, delegations, settler),
         scheduler(leading, clock, snapshots),
         snapshot_space(leading, calls),
         snapshot_answers(leading, snapshots, scheduler, snapshot_space),

@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
 #include <map>
 #include <utility>
 #include <vector>
@@ -77,6 +78,23 @@ Task<Result<std::vector<SnapshotRecord>>> Scheduler::scheduled_of(InodeNumber fo
   co_return own;
 }
 
+/// It may be done again: a snapshot that has its hold gets no other.
+Task<Result<void>> Scheduler::hold_all(protocol::Schedule schedule, std::vector<SnapshotRecord>* taken) {
+  const std::vector<WallTime> times = times_of(*taken);
+  for (std::size_t place = 0; place < times.size(); ++place) {
+    SnapshotRecord& snapshot = (*taken)[place];
+    const Duration length = std::min(Duration(schedule.hold), kept_for(schedule, times, place));
+    const WallTime until = snapshot.time + length.count();
+    // By the running time: a clock that is ahead must not leave a snapshot without its hold.
+    const Duration left = length - clock_.age(Series::Inodes, snapshot.id);
+    if (snapshot.hold.until >= until || left <= Duration::zero()) continue;
+    MENDFS_CO_TRY_VOID(co_await keeper_.hold(snapshot.id, until, left));
+    MENDFS_CO_TRY(const std::optional<SnapshotRecord> held, leading_.names.snapshot(snapshot.id));
+    if (held) snapshot.hold = held->hold;
+  }
+  co_return Result<void>();
+}
+
 Task<Result<void>> Scheduler::follow(InodeNumber folder) {
   const Mutex::Lock lock = co_await turn_.lock();
   MENDFS_CO_TRY(std::vector<SnapshotRecord> taken, co_await scheduled_of(folder));
@@ -98,17 +116,19 @@ Task<Result<void>> Scheduler::follow(InodeNumber folder) {
   // No old snapshot is deleted in favour of one that cannot be read yet.
   const auto is_pending = [](const SnapshotRecord& snapshot) { return snapshot.state == SnapshotState::Pending; };
   if (std::erase_if(taken, is_pending) > 0) done = Error{ErrorCode::Unavailable, "a scheduled snapshot is pending"};
+  if (schedule.hold > 0) MENDFS_CO_TRY_VOID(co_await hold_all(schedule, &taken));
   const std::vector<WallTime> times = times_of(taken);
   const std::vector<std::size_t> expired = expired_snapshots(schedule, times);
   for (const std::size_t place : expired) {
     // A schedule deletes neither its newest snapshot nor one that somebody took.
     MENDFS_ASSERT(place + 1 < taken.size() && taken[place].is_scheduled);
-    const Duration left = kept_for(schedule, times, place) - clock_.age(Series::Inodes, taken[place].id);
+    const Duration left = std::max(kept_for(schedule, times, place) - clock_.age(Series::Inodes, taken[place].id),
+                                   keeper_.hold_left(taken[place]));
     if (left > Duration::zero()) {
       next_expiry_ = std::min<Time>(next_expiry_, leading_.loop.now() + left);
       continue;
     }
-    MENDFS_CO_TRY_VOID(co_await keeper_.remove(taken[place].id));
+    MENDFS_CO_TRY_VOID(co_await keeper_.remove(taken[place]));
   }
   co_return done;
 }

@@ -22,6 +22,7 @@ class Scheduler {
   Task<Result<void>> follow_all();
   /// After Unavailable, it must be tried again.
   Task<Result<void>> follow(InodeNumber folder);
+  Task<Result<void>> hold_all(protocol::Schedule schedule, std::vector<SnapshotRecord>* taken);
   Task<Result<std::vector<SnapshotRecord>>> scheduled_of(InodeNumber folder);
 
   Leading& leading_;

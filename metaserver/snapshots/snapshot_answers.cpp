@@ -57,6 +57,11 @@ Result<std::optional<SnapshotInfo>> describe_for(Subject& subject, InodeNumber f
   return info;
 }
 
+Result<void> check_hold_length(std::int64_t length) {
+  if (length > 0 && length <= protocol::kHoldMax) return {};
+  return Error{ErrorCode::InvalidArgument, "a hold lasts for some time, and for 3650 days at most"};
+}
+
 Result<protocol::Attributes> folder_at_path(const Subject& subject) {
   const std::optional<protocol::Attributes>& found = subject.found();
   if (!found) return Error{ErrorCode::NotFound, "there is no such folder in this filesystem"};
@@ -73,6 +78,18 @@ Result<SnapshotRecord> SnapshotAnswers::named(InodeNumber folder, const std::str
   if (found != all.end()) return std::move(*found);
   return Error{ErrorCode::NotFound,
                fmt::format("it has no snapshot {}: see mend snapshot list", as_one_line(name.substr(0, 255)))};
+}
+
+Result<SnapshotRecord> SnapshotAnswers::own_named(const Subject& subject, const std::string& name) {
+  MENDFS_TRY(const protocol::Attributes folder, folder_at_path(subject));
+  MENDFS_TRY(SnapshotRecord snapshot, named(folder.inode, name));
+  if (snapshot.folder == folder.inode) return snapshot;
+  return Error{ErrorCode::InvalidArgument, "this snapshot is of a folder that it was in: name that folder"};
+}
+
+WallTime SnapshotAnswers::held_until(const SnapshotRecord& snapshot) const {
+  const Duration left = keeper_.hold_left(snapshot);
+  return left == Duration::zero() ? 0 : leading_.loop.wall_now() + left.count();
 }
 
 SnapshotAnswers::Answer SnapshotAnswers::handle(Subject& subject, folder_op::ListSnapshots) {
@@ -104,6 +121,7 @@ SnapshotAnswers::Answer SnapshotAnswers::handle(Subject& subject, folder_op::Lis
       MENDFS_CO_TRY(std::optional<SnapshotInfo> info,
                     describe_for(subject, folder.inode, entry.second, ids.contains(last)));
       if (info && held && !info->is_inherited) info->frees = held->alone.contains(last) ? held->alone.at(last) : 0;
+      if (info) info->held_until = held_until(entry.second);
       if (info) size += pack(page.snapshots.emplace_back(std::move(*info))).size();
     }
     if (some.size() < page_size(kLookedAtInTurn)) co_return page;
@@ -115,15 +133,16 @@ SnapshotAnswers::Answer SnapshotAnswers::handle(Subject& subject, folder_op::Com
   MENDFS_CO_TRY(const protocol::Attributes folder, folder_at_path(subject));
   const std::string& after = subject.request().after;
   TreeDiff::Pair top;
-  MENDFS_CO_TRY(const SnapshotRecord first, named(folder.inode, compare.earlier));
-  MENDFS_CO_TRY(top.before, leading_.names.directory_in(first, folder.inode));
+  MENDFS_CO_TRY(SnapshotRecord oldest, named(folder.inode, compare.earlier));
+  MENDFS_CO_TRY(top.before, leading_.names.directory_in(oldest, folder.inode));
   top.after = folder;
   if (!compare.later.empty()) {
     MENDFS_CO_TRY(const SnapshotRecord second, named(folder.inode, compare.later));
     MENDFS_CO_TRY(top.after, leading_.names.directory_in(second, folder.inode));
-    if (second.id == first.id) co_return FolderReply();
+    if (second.id == oldest.id) co_return FolderReply();
+    if (second.id < oldest.id) oldest = second;
   }
-  TreeDiff diff(subject);
+  TreeDiff diff(subject, std::move(oldest));
   MENDFS_CO_TRY_VOID(diff.begin(std::move(top), after));
   FolderReply page;
   std::size_t size = 0;
@@ -153,17 +172,32 @@ SnapshotAnswers::Answer SnapshotAnswers::handle(Subject& subject, folder_op::Cre
 }
 
 SnapshotAnswers::Answer SnapshotAnswers::handle(Subject& subject, folder_op::DeleteSnapshot remove) {
-  MENDFS_CO_TRY(const protocol::Attributes folder, folder_at_path(subject));
-  MENDFS_CO_TRY(const SnapshotRecord snapshot, named(folder.inode, remove.name));
-  if (snapshot.folder != folder.inode)
-    co_return Error{ErrorCode::InvalidArgument, "this snapshot is of a folder that it was in: delete it there"};
-  MENDFS_CO_TRY_VOID(co_await keeper_.remove(snapshot.id));
+  MENDFS_CO_TRY(const SnapshotRecord snapshot, own_named(subject, remove.name));
+  MENDFS_CO_TRY_VOID(co_await keeper_.remove(snapshot));
   FolderReply reply;
   reply.snapshots.push_back(describe_own(snapshot));
   co_return reply;
 }
 
+SnapshotAnswers::Answer SnapshotAnswers::handle(Subject& subject, folder_op::HoldSnapshot hold) {
+  MENDFS_CO_TRY_VOID(check_hold_length(hold.length));
+  MENDFS_CO_TRY(const SnapshotRecord snapshot, own_named(subject, hold.name));
+  MENDFS_CO_TRY_VOID(co_await keeper_.hold(snapshot.id, leading_.loop.wall_now() + hold.length, Duration(hold.length)));
+  MENDFS_CO_TRY(const SnapshotRecord held, own_named(subject, hold.name));
+  FolderReply reply;
+  reply.snapshots.emplace_back(describe_own(held)).held_until = held_until(held);
+  co_return reply;
+}
+
+SnapshotAnswers::Answer SnapshotAnswers::handle(Subject& subject, folder_op::ScheduleHeldSnapshots set) {
+  // A caller that has not learned the level has left the hold out.
+  MENDFS_CO_TRY_VOID(check_hold_length(set.schedule.hold));
+  const folder_op::ScheduleSnapshots same{set.schedule};
+  co_return co_await handle(subject, same);
+}
+
 SnapshotAnswers::Answer SnapshotAnswers::handle(Subject& subject, folder_op::ScheduleSnapshots set) {
+  if (set.schedule.hold != 0) MENDFS_CO_TRY_VOID(check_hold_length(set.schedule.hold));
   MENDFS_CO_TRY(const protocol::Attributes folder, folder_at_path(subject));
   const SetSchedule command{folder.inode, set.schedule};
   MENDFS_CO_TRY_VOID(co_await scheduler_.set(command));

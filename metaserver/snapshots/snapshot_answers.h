@@ -26,10 +26,16 @@ class SnapshotAnswers {
   Answer handle(Subject& subject, protocol::folder_op::CreateSnapshot create);
   Answer handle(Subject& subject, protocol::folder_op::DeleteSnapshot remove);
   Answer handle(Subject& subject, protocol::folder_op::ScheduleSnapshots set);
+  Answer handle(Subject& subject, protocol::folder_op::ScheduleHeldSnapshots set);
+  Answer handle(Subject& subject, protocol::folder_op::HoldSnapshot hold);
 
  private:
   /// Finds a snapshot among those that contain the folder.
   Result<SnapshotRecord> named(InodeNumber folder, const std::string& name);
+  /// Finds one that was taken of the subject's folder itself.
+  Result<SnapshotRecord> own_named(const Subject& subject, const std::string& name);
+  /// As SnapshotInfo::held_until.
+  WallTime held_until(const SnapshotRecord& snapshot) const;
 
   Leading& leading_;
   SnapshotKeeper& keeper_;

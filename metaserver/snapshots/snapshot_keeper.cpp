@@ -1,10 +1,13 @@
 #include "metaserver/snapshots/snapshot_keeper.h"
 
+#include <fmt/core.h>
+
 #include <utility>
 #include <vector>
 
 #include "base/page_size.h"
 #include "base/rare.h"
+#include "metaserver/group/holds.h"
 #include "metaserver/migrate/preconditions.h"
 #include "protocol/common/timing.h"
 
@@ -22,10 +25,11 @@ constexpr Duration kHiddenFor = timing::kCacheTrust + std::chrono::seconds(1);
 
 }  // namespace
 
-SnapshotKeeper::SnapshotKeeper(Leading& leading, const RestoreGate& gate, SessionKeeper& sessions,
-                               Delegations& delegations, LayerSettler& settler)
+SnapshotKeeper::SnapshotKeeper(Leading& leading, const RestoreGate& gate, const RunningClock& clock,
+                               SessionKeeper& sessions, Delegations& delegations, LayerSettler& settler)
     : leading_(leading),
       gate_(gate),
+      clock_(clock),
       sessions_(sessions),
       delegations_(delegations),
       settler_(settler),
@@ -73,8 +77,18 @@ Task<Result<SnapshotRecord>> SnapshotKeeper::until_shown(SnapshotId id) {
   }
 }
 
-Task<Result<void>> SnapshotKeeper::remove(SnapshotId id) {
-  Command::Body body = AdvanceSnapshot{id, SnapshotStep::Hide};
+Task<Result<void>> SnapshotKeeper::hold(SnapshotId id, WallTime until, Duration length) {
+  Command::Body body = HoldSnapshot{id, Hold{until, (clock_.ran() + length).count()}};
+  co_return co_await leading_.commit_durable(std::move(body));
+}
+
+Task<Result<void>> SnapshotKeeper::remove(SnapshotRecord snapshot) {
+  if (const Duration left = hold_left(snapshot); left > Duration::zero()) {
+    const std::string why = "this snapshot is held until " + utc_text(leading_.loop.wall_now() + left.count());
+    MENDFS_CO_TRY_VOID(take_permit(leading_.env.disk, fmt::format("allow-delete-{}", snapshot.id), why));
+    leading_.env.log.warn("a held snapshot is deleted, as a file allows that id={}", snapshot.id);
+  }
+  Command::Body body = AdvanceSnapshot{snapshot.id, SnapshotStep::Hide, snapshot.hold};
   const Result<Outcome> hidden = co_await leading_.submitter.submit(std::move(body));
   if (refusal_of(hidden).code() == ErrorCode::Stale) co_return Error{ErrorCode::NotFound, "it is deleted already"};
   MENDFS_CO_TRY_VOID(refusal_of(hidden));

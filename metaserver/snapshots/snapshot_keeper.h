@@ -8,6 +8,7 @@
 #include "env/task.h"
 #include "metaserver/cluster/leading.h"
 #include "metaserver/commit/restore_gate.h"
+#include "metaserver/commit/running_clock.h"
 #include "metaserver/migrate/layer_settler.h"
 #include "metaserver/sessions/delegations.h"
 #include "metaserver/sessions/session_keeper.h"
@@ -16,8 +17,8 @@ namespace mendfs::metaserver {
 
 class SnapshotKeeper {
  public:
-  SnapshotKeeper(Leading& leading, const RestoreGate& gate, SessionKeeper& sessions, Delegations& delegations,
-                 LayerSettler& settler);
+  SnapshotKeeper(Leading& leading, const RestoreGate& gate, const RunningClock& clock, SessionKeeper& sessions,
+                 Delegations& delegations, LayerSettler& settler);
 
   /// Call it once clients may ask, and a restore is over.
   void start();
@@ -28,8 +29,15 @@ class SnapshotKeeper {
   /// Waits for a few seconds until the snapshot is no longer pending, and all mounts know that. Fails with NotFound if
   /// it was deleted.
   Task<Result<SnapshotRecord>> until_shown(SnapshotId id);
-  /// Afterwards no mount shows it. Its space is freed in the background.
-  Task<Result<void>> remove(SnapshotId id);
+  /// Afterwards no mount shows it. Its space is freed in the background. Fails with Refused while it is held, unless
+  /// there is a permit (group/holds.h).
+  Task<Result<void>> remove(SnapshotRecord snapshot);
+  /// Holds it until that time, and until the filesystem has run for `length` more. It survives a power cut.
+  Task<Result<void>> hold(SnapshotId id, WallTime until, Duration length);
+  /// Zero: it is not held.
+  Duration hold_left(const SnapshotRecord& snapshot) const {
+    return snapshot.hold.left(leading_.loop.wall_now(), clock_.ran());
+  }
 
  private:
   Task<Result<Progress>> step();
@@ -42,6 +50,7 @@ class SnapshotKeeper {
 
   Leading& leading_;
   const RestoreGate& gate_;
+  const RunningClock& clock_;
   SessionKeeper& sessions_;
   Delegations& delegations_;
   LayerSettler& settler_;

@@ -98,8 +98,19 @@ Result<bool> TreeDiff::enter(const Pair& pair, std::string path) {
     }
     if (!allowed.ok()) return allowed.error();
   }
-  folders_.push_back(std::move(folder));
-  return true;
+  MENDFS_TRY(const bool is_same, is_unchanged(folder));
+  if (!is_same) folders_.push_back(std::move(folder));
+  return !is_same;
+}
+
+Result<bool> TreeDiff::is_unchanged(const Folder& folder) {
+  if (folder.before == 0 || folder.after == 0) return false;
+  Namespace& names = subject_.names();
+  const Result<SeenInode> before = names.see(folder.before);
+  const Result<SeenInode> after = names.see(folder.after);
+  // If one is gone by now, its listing says so.
+  if (!before.ok() || !after.ok() || before->origin != after->origin) return false;
+  return names.is_unchanged_since(oldest_, before->origin);
 }
 
 /// Pairs the names of the two states, as far as both listings have come.

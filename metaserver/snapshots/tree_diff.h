@@ -1,10 +1,11 @@
-// The paths that differ between two states of a folder, some at a time. It walks both, so it takes as long as they
-// have names. The later one may be the present, and change between two calls. Loop thread only.
+// The paths that differ between two states of a folder, some at a time. It walks both, but not the folders in which
+// nothing has changed. The later one may be the present, and change between two calls. Loop thread only.
 #pragma once
 
 #include <deque>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "metaserver/namespace/namespace.h"
@@ -26,8 +27,8 @@ class TreeDiff {
     std::optional<protocol::Attributes> after;
   };
 
-  /// Folders that the subject's user may not list are passed over.
-  explicit TreeDiff(Subject& subject) : subject_(subject) {}
+  /// Folders that the subject's user may not list are passed over. `oldest` is the older one of the two states.
+  TreeDiff(Subject& subject, SnapshotRecord oldest) : subject_(subject), oldest_(std::move(oldest)) {}
   /// Goes on after the path `cursor`; from the beginning if that is empty.
   Result<void> begin(Pair top, const std::string& cursor);
   bool is_done() const { return !top_ && folders_.empty(); }
@@ -51,11 +52,14 @@ class TreeDiff {
     std::string done_up_to = {};  // of the names with the first cookie that is to come
   };
 
-  /// Descends into the pair if it is a folder that the user may list. Returns whether it did.
+  /// Descends into the pair if it is a folder that the user may list, and that may have a change. Returns whether it
+  /// did.
   Result<bool> enter(const Pair& pair, std::string path);
+  Result<bool> is_unchanged(const Folder& folder);
   Result<void> read_more(Folder& folder);
 
   Subject& subject_;
+  SnapshotRecord oldest_;
   std::optional<Pair> top_;  // until it is looked at
   std::vector<Folder> folders_;
   std::string cursor_;

@@ -21,27 +21,40 @@ InodeNumber RestorePlan::live(InodeNumber parent) const {
   return target.is_restored ? 0 : target.folder;
 }
 
-Result<void> RestorePlan::add_need(InodeNumber folder, Need need) {
-  MENDFS_TRY(const Subject::Folder* const known, subject_.folder(folder));
-  Need& sum = needs_[{known->depth, folder}];
+Result<bool> RestorePlan::goes_beside(const Step& step, const std::string& name) const {
+  const Target& target = targets_.at(step.parent);
+  if (target.is_new || merged_.contains(step.directory)) return false;
+  const Result<protocol::Attributes> there = subject_.names().lookup(target.folder, name);
+  if (there.code() == ErrorCode::NotFound) return false;
+  if (!there.ok()) return there.error();
+  return !protocol::is_in_snapshot(there->inode);
+}
+
+Result<void> RestorePlan::add_need(const Target& target, Need need) {
+  MENDFS_TRY(const Subject::Folder* const known, subject_.folder(target.folder));
+  Need& sum = needs_[{target.is_new, known->depth, target.folder}];
   sum.bytes += std::min(need.bytes, UINT64_MAX - sum.bytes);
   sum.inodes += need.inodes;
   return {};
 }
 
+Result<void> RestorePlan::check_writable(InodeNumber folder) {
+  if (!writable_.insert(folder).second) return {};
+  MENDFS_TRY(const protocol::Attributes attributes, subject_.names().attributes(folder));
+  return subject_.check(attributes, protocol::kMayWrite | protocol::kMaySearch);
+}
+
 Result<void> RestorePlan::put_into(const Target& target, Need need) {
-  if (!target.is_new && writable_.insert(target.folder).second) {
-    MENDFS_TRY(const protocol::Attributes folder, subject_.names().attributes(target.folder));
-    MENDFS_TRY_VOID(subject_.check(folder, protocol::kMayWrite | protocol::kMaySearch));
-  }
-  return add_need(target.folder, need);
+  if (!target.is_new) MENDFS_TRY_VOID(check_writable(target.folder));
+  return add_need(target, need);
 }
 
 /// Returns the folder into which this deleted one is merged: one that has its name now, or gets it by an earlier step.
 Result<std::optional<RestorePlan::Target>> RestorePlan::stand_in_for(const Subject::Folder& folder,
                                                                      const Target& parent) {
   Namespace& names = subject_.names();
-  Result<protocol::Attributes> there = names.lookup(parent.folder, folder.name);
+  Result<protocol::Attributes> there = Error{ErrorCode::NotFound, "a copy begins empty"};
+  if (!parent.is_new) there = names.lookup(parent.folder, folder.name);
   const bool is_new = there.code() == ErrorCode::NotFound;
   if (is_new) {
     const auto [planned, is_free] = new_folders_.try_emplace({parent.folder, folder.name}, folder.attributes.inode);
@@ -55,19 +68,26 @@ Result<std::optional<RestorePlan::Target>> RestorePlan::stand_in_for(const Subje
   return std::optional(Target{there->inode, is_new, true});
 }
 
-/// Plans where a deleted folder goes. Requires: its parent has a target.
+/// Plans where a deleted folder goes, or the copy of a live one. Requires: its parent has a target.
 Result<void> RestorePlan::add_directory(const Subject::Folder& folder) {
   const InodeNumber inode = folder.attributes.inode;
   const Target parent = targets_.at(folder.parent);
+  if (is_elsewhere_ && !parent.is_new) MENDFS_TRY_VOID(check_writable(parent.folder));
   MENDFS_TRY(const FolderRecord record, subject_.names().folder(inode));
   MENDFS_TRY(const std::optional<Target> stand_in, stand_in_for(folder, parent));
+  const bool is_live = folder.attributes.link_count > 0;
+  const std::uint64_t id = is_live ? 0 : record.trash_id;
   if (stand_in) {
-    MENDFS_TRY(const std::optional<TrashRecord> entry, subject_.names().trash_entry(record.trash_id));
+    // The user has chosen this place, and a merge may give it settings.
+    if (is_elsewhere_ && !stand_in->is_new) MENDFS_TRY_VOID(check_writable(stand_in->folder));
+    merged_.insert(inode);
+    MENDFS_TRY(const std::optional<TrashRecord> entry, subject_.names().trash_entry(id));
     if (entry && !entry->is_restored) take_settings(gained_[stand_in->folder], record);
   } else {
     MENDFS_TRY_VOID(put_into(parent, {0, 1}));
+    ++amount_.directories;
   }
-  steps_[folder.depth - 1].push_back({record.trash_id, folder.parent, inode});
+  steps_[folder.depth - 1].push_back({id, folder.parent, inode, is_live});
   targets_[inode] = stand_in.value_or(Target{inode, true, true});
   return {};
 }
@@ -77,7 +97,7 @@ Result<RestorePlan::Target> RestorePlan::target_for(InodeNumber directory) {
   for (InodeNumber at = directory; !targets_.contains(at);) {
     MENDFS_TRY(const Subject::Folder* const folder, subject_.folder(at));
     const bool is_base = folder->depth <= subject_.base_depth();
-    if (is_base || folder->attributes.link_count > 0) {
+    if (is_base || (folder->attributes.link_count > 0 && !is_elsewhere_)) {
       targets_[at] = {is_base ? base_ : at, false, false};
       break;
     }
@@ -93,24 +113,26 @@ Result<void> RestorePlan::add(const RestoreChoice::Candidate& chosen) {
   if (chosen.is_directory) return {};
   const bool counts = !chosen.has_name && files_.insert(chosen.inode).second;
   MENDFS_TRY_VOID(put_into(target, counts ? Need{chosen.bytes, 1} : Need{}));
+  ++amount_.files;
+  if (counts) amount_.bytes += std::min(chosen.bytes, UINT64_MAX - amount_.bytes);
   MENDFS_TRY(const Subject::Folder* const parent, subject_.folder(chosen.parent));
   steps_[parent->depth].push_back({chosen.id, chosen.parent, 0});
   return {};
 }
 
-/// The deepest folder is checked first, and passes on to its parent how much it needs.
+/// Each folder is checked before its parent, and passes on to that how much it needs.
 Result<void> RestorePlan::check_next_quota() {
   const auto deepest = needs_.extract(std::prev(needs_.end()));
-  const InodeNumber inode = deepest.key().second;
+  const bool is_new = std::get<0>(deepest.key());
+  const InodeNumber inode = std::get<2>(deepest.key());
   const Need need = deepest.mapped();
+  MENDFS_TRY(const Subject::Folder* const folder, subject_.folder(inode));
   MENDFS_TRY(FolderRecord record, subject_.names().folder(inode));
+  if (is_new && folder->attributes.link_count > 0) record = FolderRecord();
   if (const auto gained = gained_.find(inode); gained != gained_.end()) take_settings(record, gained->second);
   MENDFS_TRY_VOID(check_quota(record, need.bytes, need.inodes));
   if (inode == kRootInode) return {};
-  MENDFS_TRY(const Subject::Folder* const folder, subject_.folder(inode));
-  const auto own = targets_.find(inode);
-  const bool is_new = own != targets_.end() && own->second.is_new;
-  return add_need(is_new ? targets_.at(folder->parent).folder : folder->parent, need);
+  return add_need(is_new ? targets_.at(folder->parent) : Target{folder->parent, false, false}, need);
 }
 
 }  // namespace mendfs::metaserver

@@ -6,6 +6,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -16,8 +17,10 @@ namespace mendfs::metaserver {
 
 class RestorePlan {
  public:
-  /// `base` is Subject::base().
-  RestorePlan(Subject& subject, InodeNumber base) : subject_(subject), base_(base) {}
+  /// The last name of the subject's path comes back in `base`. `is_elsewhere`: that is not Subject::base(), so the
+  /// live folders on the way to an entry are copied too.
+  RestorePlan(Subject& subject, InodeNumber base, bool is_elsewhere)
+      : subject_(subject), base_(base), is_elsewhere_(is_elsewhere) {}
 
   /// Adds the entry and the deleted folders above it. AccessDenied: the user may not write where it goes.
   Result<void> add(const RestoreChoice::Candidate& chosen);
@@ -30,15 +33,20 @@ class RestorePlan {
     std::uint64_t id = 0;
     InodeNumber parent = 0;     // as in the trash
     InodeNumber directory = 0;  // its inode, if it is one
+    bool is_live = false;       // that directory, which has no entry then
   };
   /// The steps are sorted by the depth of their parents, since each needs the folders that earlier ones restore.
   const std::map<std::size_t, std::vector<Step>>& steps() const { return steps_; }
   /// Returns the live folder that stands for this parent, or 0 if a step restores the parent.
   InodeNumber live(InodeNumber parent) const;
+  /// What the steps will bring back.
+  const protocol::Amount& amount() const { return amount_; }
+  /// Whether something has the name of the step already, so that it comes back beside that.
+  Result<bool> goes_beside(const Step& step, const std::string& name) const;
 
  private:
   struct Target {
-    InodeNumber folder = 0;  // one that there is now, or if `is_new` the deleted one of which a copy is made
+    InodeNumber folder = 0;  // one that there is now, or if `is_new` the one of which a copy is made
     bool is_new = false;
     bool is_restored = false;
   };
@@ -48,17 +56,21 @@ class RestorePlan {
   };
   Result<Target> target_for(InodeNumber directory);
   Result<std::optional<Target>> stand_in_for(const Subject::Folder& folder, const Target& parent);
-  Result<void> add_need(InodeNumber folder, Need need);
+  Result<void> add_need(const Target& target, Need need);
   Result<void> add_directory(const Subject::Folder& folder);
+  Result<void> check_writable(InodeNumber folder);
   Result<void> put_into(const Target& target, Need need);
 
   Subject& subject_;
   InodeNumber base_;
+  bool is_elsewhere_;
+  protocol::Amount amount_;
+  std::set<InodeNumber> merged_;  // directories that get no copy
   std::map<InodeNumber, Target> targets_;
   std::map<std::pair<InodeNumber, std::string>, InodeNumber> new_folders_;  // by Target::folder of the parent, and name
   // These are keyed by Target::folder.
-  std::map<std::pair<std::size_t, InodeNumber>, Need> needs_;  // with its depth first
-  std::map<InodeNumber, FolderRecord> gained_;                 // the settings of those that are merged into it
+  std::map<std::tuple<bool, std::size_t, InodeNumber>, Need> needs_;  // with Target::is_new and its depth first
+  std::map<InodeNumber, FolderRecord> gained_;                        // the settings of those that are merged into it
   std::set<InodeNumber> writable_;
   std::set<InodeNumber> files_;
   std::map<std::size_t, std::vector<Step>> steps_;

@@ -1,5 +1,7 @@
 #include "metaserver/undo/trash_editor.h"
 
+#include <sys/stat.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -18,6 +20,8 @@ constexpr std::size_t kEntriesInCommand = 128;
 constexpr std::size_t kRestoredAtOnceMax = 1'000'000;
 constexpr std::size_t kBesideToldMax = 10;
 constexpr std::size_t kBesidePathSizeMax = 1024;
+/// That leaves room for one more entry, and for the reply's own path.
+constexpr std::size_t kPlanBytesMax = protocol::kFolderReplySizeMax - 2 * protocol::kPathSizeMax - 1024;
 
 void add_amount(protocol::Amount& sum, const protocol::Amount& more) {
   sum.bytes += more.bytes;
@@ -60,6 +64,41 @@ Result<void> add_candidates(Subject& subject, const std::vector<Trashed>& found,
     MENDFS_TRY(const std::size_t folder, number_of_folder(subject, numbers, one.entry.parent));
     choice.add(one.entry, folder, one.inode);
   }
+  return {};
+}
+
+Result<InodeNumber> folder_to_restore_into(const Subject& subject, const std::string& path) {
+  if (path.size() > protocol::kPathSizeMax) return Error{ErrorCode::NameTooLong, "a path has at most 4096 bytes"};
+  protocol::FolderRequest request = subject.request();
+  request.path = path;
+  MENDFS_TRY(const Subject there, Subject::of(subject.names(), request));
+  const std::optional<protocol::Attributes>& found = there.found();
+  if (!found || !S_ISDIR(found->mode))
+    return Error{ErrorCode::NotFound, "there is no such folder to restore into: make it with mkdir -p"};
+  if (protocol::is_in_snapshot(found->inode)) return Error{ErrorCode::ReadOnly, "a snapshot cannot be changed"};
+  return found->inode;
+}
+
+/// The copy of a live folder gets the name that the plan has checked, also if that folder is renamed meanwhile.
+Result<RestoreTrash::Item> item_for(Subject& subject, const RestorePlan::Step& step, InodeNumber into) {
+  if (!step.is_live) return RestoreTrash::Item{step.id, into};
+  MENDFS_TRY(const Subject::Folder* const folder, subject.folder(step.directory));
+  return RestoreTrash::Item{0, into, step.directory, folder->name};
+}
+
+/// Adds what the step would do, as far as the reply has room. `size` counts the bytes that it has.
+Result<void> tell_of_step(Subject& subject, const RestorePlan& plan, const RestorePlan::Step& step, FolderReply& reply,
+                          std::size_t& size) {
+  MENDFS_TRY(const std::optional<TrashRecord> entry, subject.names().trash_entry(step.id));
+  if (!entry) return {};
+  MENDFS_TRY(const bool goes_beside, plan.goes_beside(step, entry->name));
+  if (goes_beside) ++reply.beside_count;
+  if (size >= kPlanBytesMax || entry->is_directory) return {};
+  Trashed trashed;
+  trashed.entry = *entry;
+  MENDFS_TRY(trashed.parent, subject.folder(entry->parent));
+  MENDFS_TRY(trashed.inode, subject.names().attributes(entry->inode));
+  size += pack(reply.entries.emplace_back(describe(subject, trashed))).size();
   return {};
 }
 
@@ -110,7 +149,14 @@ Task<Result<void>> TrashEditor::find_candidates(Subject& subject, RestoreChoice&
   co_return Result<void>();
 }
 
-Task<Result<void>> TrashEditor::make_plan(RestoreChoice& choice, bool all, RestorePlan& plan) {
+Task<Result<RestorePlan>> TrashEditor::make_plan(Subject& subject, bool all, std::optional<std::string> to) {
+  RestoreChoice choice(kRestoredAtOnceMax);
+  MENDFS_CO_TRY_VOID(co_await find_candidates(subject, choice));
+  if (choice.count() == 0)
+    co_return Error{ErrorCode::NotFound, "the trash has nothing of this path that you may restore"};
+  const Result<InodeNumber> own_base = subject.base();
+  MENDFS_CO_TRY(const InodeNumber base, to ? folder_to_restore_into(subject, *to) : own_base);
+  RestorePlan plan(subject, base, !own_base.ok() || *own_base != base);
   while (!choice.is_done()) {
     co_await turn_for_long(leading_.loop);
     const std::vector<RestoreChoice::Candidate> chosen = choice.next(all);
@@ -124,7 +170,7 @@ Task<Result<void>> TrashEditor::make_plan(RestoreChoice& choice, bool all, Resto
     if (count % page_size(kEntriesInCommand) == 0) co_await turn_for_long(leading_.loop);
     MENDFS_CO_TRY_VOID(plan.check_next_quota());
   }
-  co_return Result<void>();
+  co_return plan;
 }
 
 /// `directories` has, for each item, the inode of the deleted directory, or 0.
@@ -165,9 +211,9 @@ Task<Result<void>> TrashEditor::carry_out(Subject& subject, RestorePlan& plan, F
         const InodeNumber live = plan.live(step.parent);
         const InodeNumber into = live != 0 ? live : copies[step.parent];
         if (into == 0) continue;  // it has expired meanwhile, after all that was in it
-        command.items.push_back({step.id, into});
+        MENDFS_CO_TRY(command.items.emplace_back(), item_for(subject, step, into));
         directories.push_back(step.directory);
-        if (step.directory != 0) emptied.push(step.id);
+        if (step.directory != 0 && !step.is_live) emptied.push(step.id);
       }
       MENDFS_CO_TRY_VOID(co_await restore_some(subject, std::move(command), std::move(directories), copies, reply));
     }
@@ -176,14 +222,23 @@ Task<Result<void>> TrashEditor::carry_out(Subject& subject, RestorePlan& plan, F
   co_return Result<void>();
 }
 
-Task<Result<FolderReply>> TrashEditor::restore(Subject& subject, bool all) {
-  RestoreChoice choice(kRestoredAtOnceMax);
-  MENDFS_CO_TRY_VOID(co_await find_candidates(subject, choice));
-  if (choice.count() == 0)
-    co_return Error{ErrorCode::NotFound, "the trash has nothing of this path that you may restore"};
-  MENDFS_CO_TRY(const InodeNumber base, subject.base());
-  RestorePlan plan(subject, base);
-  MENDFS_CO_TRY_VOID(co_await make_plan(choice, all, plan));
+Task<Result<FolderReply>> TrashEditor::plan_restore(Subject& subject, bool all, std::optional<std::string> to) {
+  MENDFS_CO_TRY(const RestorePlan plan, co_await make_plan(subject, all, std::move(to)));
+  FolderReply reply;
+  reply.amount = plan.amount();
+  std::size_t size = 0;
+  std::size_t count = 0;
+  for (const auto& level : plan.steps()) {
+    for (const RestorePlan::Step& step : level.second) {
+      if (++count % page_size(kEntriesInCommand) == 0) co_await turn_for_long(leading_.loop);
+      MENDFS_CO_TRY_VOID(tell_of_step(subject, plan, step, reply, size));
+    }
+  }
+  co_return reply;
+}
+
+Task<Result<FolderReply>> TrashEditor::restore(Subject& subject, bool all, std::optional<std::string> to) {
+  MENDFS_CO_TRY(RestorePlan plan, co_await make_plan(subject, all, std::move(to)));
   FolderReply reply;
   MENDFS_CO_TRY_VOID(co_await carry_out(subject, plan, reply));
   RestoreChoice rest(0);

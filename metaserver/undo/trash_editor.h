@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <queue>
 #include <string>
 #include <vector>
@@ -25,18 +26,20 @@ class TrashEditor {
 
   /// Take this lock before you make the Subject, and hold it during the calls below.
   Task<Mutex::Lock> turn() { return turn_.lock(); }
-  /// RestoreChoice::next() explains `all`.
-  Task<Result<protocol::FolderReply>> restore(Subject& subject, bool all);
+  /// RestoreChoice::next() explains `all`. `to` is the path of another folder to restore into.
+  Task<Result<protocol::FolderReply>> restore(Subject& subject, bool all, std::optional<std::string> to);
+  /// Answers folder_op::PlanRestore. It needs no turn.
+  Task<Result<protocol::FolderReply>> plan_restore(Subject& subject, bool all, std::optional<std::string> to);
   /// A user empties only what is theirs.
   Task<Result<protocol::FolderReply>> empty(Subject& subject);
   Task<Result<void>> restore_version(Subject& subject, protocol::TrashEntry version, std::string client);
 
  private:
-  /// Maps each deleted directory to the one that stands for it now.
+  /// Maps each deleted or copied directory to the one that stands for it now.
   using Copies = std::map<InodeNumber, InodeNumber>;
   /// The oldest entry comes first, because that of a directory is younger than those of all that was in it.
   using Ids = std::priority_queue<std::uint64_t, std::vector<std::uint64_t>, std::greater<>>;
-  Task<Result<void>> make_plan(RestoreChoice& choice, bool all, RestorePlan& plan);
+  Task<Result<RestorePlan>> make_plan(Subject& subject, bool all, std::optional<std::string> to);
   Task<Result<void>> find_candidates(Subject& subject, RestoreChoice& choice);
   Task<Result<void>> carry_out(Subject& subject, RestorePlan& plan, protocol::FolderReply& reply);
   Task<Result<void>> restore_some(Subject& subject, RestoreTrash command, std::vector<InodeNumber> directories,

@@ -7,6 +7,7 @@
 #include "tests/sim/cluster/copy_audit.h"
 #include "tests/sim/cluster/frozen_files.h"
 #include "tests/sim/seeds/snapshotter.h"
+#include "tests/sim/undo_lab.h"
 
 namespace mendfs::sim {
 
@@ -396,6 +397,41 @@ TEST_CASE_METHOD(FrozenFiles, "a diff has each path once, on however many pages"
     request.after = page.next;
   } while (!request.after.empty());
   CHECK(found == expected);
+}
+
+TEST_CASE_METHOD(FrozenFiles, "a diff finds a write deep down that is not reported yet", "[snapshots]") {
+  for (const char* folder : {"/a", "/a/b"}) REQUIRE(run(world, make_path(*filesystem, folder, S_IFDIR | 0755)).ok());
+  const InodeNumber inode = *run(world, make_path(*filesystem, "/a/b/file", S_IFREG | 0644, GENERATE("", "old")));
+  world.run_for(5s);
+  const auto changed = [&](const std::string& earlier, const std::string& later) {
+    std::string paths;
+    for (const auto& one : ask_folder(folder_request(folder_op::CompareSnapshots{earlier, later})).changes)
+      paths += one.path;
+    return paths;
+  };
+  REQUIRE(take("monday"));
+  CHECK(changed("monday", "").empty());
+  client::OpenFlags flags;
+  flags.write = true;
+  const client::HandleId handle = run(world, filesystem->open_found(inode, flags))->handle;
+  write_at(*filesystem, handle, 0, "new");
+  CHECK(changed("monday", "") == "a/b/file");
+  REQUIRE(take("tuesday"));
+  REQUIRE(take("wednesday"));
+  CHECK(changed("tuesday", "monday") == "a/b/file");
+  CHECK(changed("tuesday", "wednesday") == "a/b/file");
+}
+
+TEST_CASE("a diff from a snapshot of level 17 finds the changes of that time", "[snapshots]") {
+  undo_test::Lab lab({{}, {}, {}}, 1, 17);
+  lab.folder("/lab/a");
+  REQUIRE(lab.ask(folder_op::CreateSnapshot{"monday"}, "/lab").ok());
+  lab.folder("/lab/a/b");
+  lab.world.set_release_hook([](const SimProcess&) { return kLevel; });
+  lab.cluster.start(lab.cluster.data(0));
+  lab.world.run_for(15s);
+  lab.call("upgrade.finish");
+  CHECK(lab.ask(folder_op::CompareSnapshots{"monday"}, "/lab")->changes.size() == 1);
 }
 
 TEST_CASE_METHOD(FrozenFiles, "a schedule goes on by the hour, also under another leader", "[snapshots]") {

@@ -110,6 +110,8 @@ struct SnapshotInfo {
   Amount amount;
   /// Deleting it frees about so many bytes. Only a list tells that, once it is counted, and not of inherited ones.
   std::optional<std::uint64_t> frees = std::nullopt;
+  /// It cannot be deleted before this time, if the filesystem keeps running. 0: it is not held.
+  std::int64_t held_until = 0;
   template <class V>
   void fields(V& v) {
     v("name", name);
@@ -120,6 +122,7 @@ struct SnapshotInfo {
     v("is_scheduled", is_scheduled);
     v("amount", amount);
     v.since(18, "frees", frees);
+    v.since(18, "held_until", held_until);
   }
 };
 
@@ -156,7 +159,7 @@ struct FolderReply {
   std::uint64_t left = 0;
 
   // The operations on snapshots.
-  std::vector<SnapshotInfo> snapshots;  // the oldest first; or the one that was created or deleted
+  std::vector<SnapshotInfo> snapshots;  // the oldest first; or the one that was created, held or deleted
   /// ListSnapshots, for administrators: about so many bytes only snapshots have, in the whole filesystem.
   std::optional<std::uint64_t> held_by_snapshots = std::nullopt;
   std::vector<PathChange> changes;  // CompareSnapshots
@@ -238,6 +241,30 @@ struct RestoreTrash {
   bool all = false;  // also undoes the earlier ones
 };
 
+/// The same into another folder, which exists. Folders on the way to an entry are made there too.
+struct RestoreTrashTo {
+  static constexpr Traits kTraits{14, Changes::Folders, Needs::RightsOfEach, 18};
+  bool all = false;
+  std::string to = {};  // as FolderRequest::path
+  template <class V>
+  void fields(V& v) {
+    v("all", all);
+    v("to", to);
+  }
+};
+
+/// Answers as such a restore would, with its first entries, and changes nothing. FolderReply::left stays 0.
+struct PlanRestore {
+  static constexpr Traits kTraits{15, Changes::Nothing, Needs::RightsOfEach, 18};
+  bool all = false;
+  std::optional<std::string> to = {};
+  template <class V>
+  void fields(V& v) {
+    v("all", all);
+    v("to", to);
+  }
+};
+
 struct EmptyTrash {
   static constexpr Traits kTraits{7, Changes::Folders, Needs::RightsOfEach, 17};
 };
@@ -278,13 +305,37 @@ struct ScheduleSnapshots {
   Schedule schedule;
 };
 
+/// The same with Schedule::hold. Below level 18, that field would be left out without a word.
+struct ScheduleHeldSnapshots {
+  static constexpr Traits kTraits{12, Changes::Snapshots, Needs::Administrator, 18};
+  Schedule schedule;
+  template <class V>
+  void fields(V& v) {
+    v("schedule", schedule);
+  }
+};
+
+/// A hold that lasts longer stays as it is.
+struct HoldSnapshot {
+  static constexpr Traits kTraits{13, Changes::Snapshots, Needs::Administrator, 18};
+  std::string name;
+  std::int64_t length = 0;  // nanoseconds from now on
+  template <class V>
+  void fields(V& v) {
+    v("name", name);
+    v("length", length);
+  }
+};
+
 }  // namespace folder_op
 
 /// The order means nothing.
-using FolderOperation = std::variant<folder_op::Measure, folder_op::Set, folder_op::ListTrash, folder_op::RestoreTrash,
-                                     folder_op::EmptyTrash, folder_op::ListVersions, folder_op::RestoreVersion,
-                                     folder_op::ListSnapshots, folder_op::CompareSnapshots, folder_op::CreateSnapshot,
-                                     folder_op::DeleteSnapshot, folder_op::ScheduleSnapshots>;
+using FolderOperation =
+    std::variant<folder_op::Measure, folder_op::Set, folder_op::ListTrash, folder_op::RestoreTrash,
+                 folder_op::EmptyTrash, folder_op::ListVersions, folder_op::RestoreVersion, folder_op::ListSnapshots,
+                 folder_op::CompareSnapshots, folder_op::CreateSnapshot, folder_op::DeleteSnapshot,
+                 folder_op::ScheduleSnapshots, folder_op::ScheduleHeldSnapshots, folder_op::HoldSnapshot,
+                 folder_op::RestoreTrashTo, folder_op::PlanRestore>;
 
 struct FolderRequest {
   static constexpr const char* kMethod = "fs.folder";

@@ -1,10 +1,14 @@
 // Snapshots as people are told of them (folder.h).
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <string>
 
 namespace mendfs::protocol {
+
+/// In nanoseconds.
+constexpr std::int64_t kHoldMax = std::chrono::nanoseconds(std::chrono::hours(24 * 3650)).count();
 
 /// Says how many scheduled snapshots of a folder are kept. If all counts are zero, none are taken.
 struct Schedule {
@@ -13,6 +17,8 @@ struct Schedule {
   std::uint32_t hourly = 0;
   std::uint32_t daily = 0;
   std::uint32_t weekly = 0;
+  /// Each snapshot is held for so many nanoseconds, but no longer than the schedule keeps it.
+  std::int64_t hold = 0;
   std::uint64_t count() const { return std::uint64_t{hourly} + daily + weekly; }
   bool operator==(const Schedule&) const = default;
   template <class V>
@@ -20,6 +26,7 @@ struct Schedule {
     v("hourly", hourly);
     v("daily", daily);
     v("weekly", weekly);
+    v.since(18, "hold", hold);
   }
 };
 

@@ -32,6 +32,7 @@ Result<void> remove_folder_records(State& state, InodeNumber directory) {
   state.remove(keys::folder(directory));
   MENDFS_TRY(const SnapshotTotals totals, load_snapshot_totals(state));
   if (totals.newest < directory) return {};
+  if (level_in_use() >= 18) state.remove(keys::change_mark(directory));
   // Else it goes when the last one is released.
   MENDFS_TRY(const FolderSnapshots folder, load_folder_snapshots(state, directory));
   if (folder.ids.empty()) state.remove(keys::folder_snapshots(directory));

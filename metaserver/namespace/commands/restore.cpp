@@ -146,6 +146,28 @@ Result<RestoreReply::Item> restore_entry(Context& context, TrashRecord entry, In
   return RestoreReply::Item{record.inode(), name == entry.name ? "" : name};
 }
 
+/// The copy gets no quota or trash of its own, and the redundancy of its new parent.
+Result<RestoreReply::Item> copy_live_directory(Context& context, const RestoreTrash::Item& item,
+                                               protocol::Amount& restored) {
+  State& state = context.state;
+  MENDFS_TRY(InodeRecord parent, load_target(state, item.into));
+  MENDFS_TRY(const InodeRecord old, load_target(state, item.live));
+  MENDFS_TRY(const Dentries dentries, Dentries::open(state, item.into));
+  MENDFS_TRY(const std::optional<InodeNumber> taken, dentries.find(item.name));
+  if (taken) {
+    MENDFS_TRY(const bool merges, can_merge_into(state, *taken, old));
+    if (merges) return RestoreReply::Item{*taken, ""};
+  }
+  MENDFS_TRY(InodeRecord copy, copy_directory(state, old, parent.attributes));
+  copy.entry_count = 0;
+  copy.parent = item.into;
+  MENDFS_TRY(const std::string name, free_name(dentries, item.name));
+  copy.name = name;
+  MENDFS_TRY_VOID(give_name(context, copy, parent, name));
+  ++restored.directories;
+  return RestoreReply::Item{copy.inode(), name == item.name ? "" : name};
+}
+
 }  // namespace
 
 bool can_merge(const protocol::Attributes& there, std::string_view acl_there, const protocol::Attributes& deleted,
@@ -168,6 +190,10 @@ void take_settings(FolderRecord& there, const FolderRecord& deleted) {
 Body apply_body(Context& context, const RestoreTrash& command) {
   RestoreReply reply;
   for (const RestoreTrash::Item& item : command.items) {
+    if (item.live != 0) {
+      MENDFS_TRY(reply.items.emplace_back(), copy_live_directory(context, item, reply.amount));
+      continue;
+    }
     MENDFS_TRY(std::optional<TrashRecord> entry, find_trash(context.state, item.id));
     RestoreReply::Item& told = reply.items.emplace_back();
     if (!entry) continue;

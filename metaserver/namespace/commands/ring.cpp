@@ -120,10 +120,11 @@ Body apply_body(Context& context, const AcceptLoss& command) {
   return done();
 }
 
-Body apply_body(Context& context, const EndRestore&) {
+Body apply_body(Context& context, const EndRestore& command) {
   MENDFS_TRY(std::optional<RestoreRecord> last, context.state.get_record<RestoreRecord>(keys::last_restore()));
   if (!last) return done();
   last->is_unfinished = false;
+  last->has_dropped_hold = command.has_dropped_hold;
   context.state.put_record(keys::last_restore(), *last);
   return done();
 }

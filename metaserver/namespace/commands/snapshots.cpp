@@ -187,6 +187,7 @@ Body apply_body(Context& context, const TakeSnapshot& command) {
   snapshot.name = command.name;
   snapshot.time = context.time;
   snapshot.is_scheduled = command.is_scheduled;
+  snapshot.are_changes_marked = level_in_use() >= 18;
   MENDFS_TRY(const FolderRecord sums, load_folder(state, command.folder));
   snapshot.amount = {sums.sums.bytes(), sums.sums.files, sums.sums.directories};
   MENDFS_TRY(FolderSnapshots folder, load_folder_snapshots(state, command.folder));
@@ -214,6 +215,7 @@ Body apply_body(Context& context, const AdvanceSnapshot& command) {
   if (command.step == Step::Show && snapshot.state == SnapshotState::Pending) {
     MENDFS_TRY_VOID(show_snapshot(context, snapshot, totals));
   } else if (command.step == Step::Hide && !snapshot.is_deleted()) {
+    if (snapshot.hold != command.ended) return Error{ErrorCode::Busy, "the snapshot has just got a hold"};
     MENDFS_TRY_VOID(hide_snapshot(context, snapshot, totals));
   } else if (command.step == Step::Release && snapshot.state == SnapshotState::Hidden) {
     MENDFS_TRY_VOID(release_snapshot(state, snapshot));
@@ -231,6 +233,15 @@ Body apply_body(Context& context, const AdvanceSnapshot& command) {
     return Error{ErrorCode::Stale, "something else has become of the snapshot meanwhile"};
   }
   state.put_record(keys::snapshot(snapshot.id), snapshot);
+  return done();
+}
+
+Body apply_body(Context& context, const HoldSnapshot& command) {
+  MENDFS_TRY(std::optional<SnapshotRecord> found, context.state.get_record<SnapshotRecord>(keys::snapshot(command.id)));
+  if (!found || found->state != SnapshotState::Shown)
+    return Error{ErrorCode::Stale, "the snapshot is pending or deleted: see mend snapshot list"};
+  found->hold = found->hold.longer(command.hold);
+  context.state.put_record(keys::snapshot(command.id), *found);
   return done();
 }
 

@@ -250,18 +250,23 @@ struct RestoreRecord {
   std::uint64_t epoch = 0;
   WallTime time = 0;
   bool is_unfinished = false;  // until EndRestore
+  bool has_dropped_hold = false;
   template <class V>
   void fields(V& v) {
     v("epoch", epoch);
     v("time", time);
     v("is_unfinished", is_unfinished);
+    v("has_dropped_hold", has_dropped_hold);
   }
 };
 /// All files were compared with what the dataservers know.
 struct EndRestore {
   static constexpr Level kSince = 18;
+  bool has_dropped_hold = false;  // only the way back has a held snapshot
   template <class V>
-  void fields(V&) {}
+  void fields(V& v) {
+    v("has_dropped_hold", has_dropped_hold);
+  }
 };
 /// Nobody is going back to the metadata from before the last restore: what only that needs may be freed.
 struct AcceptRestore {
@@ -309,7 +314,7 @@ struct Command {
       SetRedundancy, MakeCopy, MoveData, TakePlace, EndFollowing, TakeRing, LimitCopies, SetLocation, SetManyLeaving,
       SetPool, EndRings, CountInodes, ChangeUser, CountNames, SetFolder, DropTrash, RestoreTrash, RestoreVersion,
       ThawFile, SettleCopy, TidyLayer, EndMerge, protocol::CloneRequest, TakeSnapshot, AdvanceSnapshot, SetSchedule,
-      TrashOrphans, EndCensus, RaiseLevel, LogRunningTime, AcceptRestore, EndRestore, SetAudit, ChangeShare>;
+      TrashOrphans, EndCensus, RaiseLevel, LogRunningTime, AcceptRestore, EndRestore, SetAudit, ChangeShare, HoldSnapshot>;
   /// One of the kinds. Its constructors and special members are compiled once: each of them goes through all kinds.
   struct Body : Kinds {
     Body();

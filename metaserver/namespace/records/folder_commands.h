@@ -51,10 +51,15 @@ struct RestoreTrash {
   struct Item {
     std::uint64_t id = 0;
     InodeNumber into = 0;
+    /// In place of an entry: this directory comes there as an empty copy with that name, and stays where it is.
+    InodeNumber live = 0;
+    std::string name = {};
     template <class V>
     void fields(V& v) {
       v("id", id);
       v("into", into);
+      v.since(18, "live", live);
+      v.since(18, "name", name);
     }
   };
   std::vector<Item> items;

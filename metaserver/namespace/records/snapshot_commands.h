@@ -4,7 +4,9 @@
 #include <cstdint>
 #include <string>
 
+#include "base/release.h"
 #include "metaserver/namespace/records/cover.h"
+#include "metaserver/namespace/records/hold.h"
 #include "protocol/meta/snapshot.h"
 
 namespace mendfs::metaserver {
@@ -35,10 +37,25 @@ struct AdvanceSnapshot {
   };
   SnapshotId id = 0;
   Step step = Step::Show;
+  /// Hide: the hold that the leader has found to be over. It fails with Busy if the snapshot has another one.
+  Hold ended = {};
   template <class V>
   void fields(V& v) {
     v("id", id);
     v("step", step);
+    v.since(18, "ended", ended);
+  }
+};
+
+/// Makes the hold of a snapshot longer, and never shorter. It fails with Stale unless the snapshot is shown.
+struct HoldSnapshot {
+  static constexpr Level kSince = 18;
+  SnapshotId id = 0;
+  Hold hold = {};
+  template <class V>
+  void fields(V& v) {
+    v("id", id);
+    v("hold", hold);
   }
 };
 

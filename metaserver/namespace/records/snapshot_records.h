@@ -7,6 +7,7 @@
 
 #include "env/loop.h"
 #include "metaserver/namespace/records/cover.h"
+#include "metaserver/namespace/records/hold.h"
 #include "metaserver/namespace/records/inode_record.h"
 #include "protocol/meta/folder.h"
 
@@ -47,6 +48,8 @@ struct SnapshotRecord {
   std::vector<InodeNumber> unsettled;  // Pending: the frozen copies of files that were open for writing
   std::uint64_t slot = 0;              // Shown: a part of the inode numbers in it
   std::string freed_up_to;             // Released
+  bool are_changes_marked = false;     // all that came after it (tables/change_marks.h)
+  Hold hold = {};
   bool is_deleted() const { return state >= SnapshotState::Hidden; }
   template <class V>
   void fields(V& v) {
@@ -60,6 +63,8 @@ struct SnapshotRecord {
     v("unsettled", unsettled);
     v("slot", slot);
     v("freed_up_to", freed_up_to);
+    v.since(18, "are_changes_marked", are_changes_marked);
+    v.since(18, "hold", hold);
   }
 };
 

@@ -50,6 +50,7 @@
 //   Q <slot>                                      the id of the snapshot that is shown with it
 //   W <id>                                        nothing: a snapshot that is pending or deleted
 //   C <directory>                                 FolderSnapshots
+//   D <directory>                                 the newest snapshot at its last change (tables/change_marks.h)
 //   Y <directory>                                 Schedule
 //   O <key> 0 <id>                                SavedRecord, of a key 'i', 'd', or B <inode> for a file's bytes
 //   F <id> <key of a SavedRecord>                 nothing: the newest snapshot for which that is kept
@@ -139,6 +140,7 @@ constexpr char kSnapshotTag = 'P';
 constexpr char kSnapshotSlotTag = 'Q';
 constexpr char kSnapshotWorkTag = 'W';
 constexpr char kFolderSnapshotsTag = 'C';
+constexpr char kChangeMarkTag = 'D';
 constexpr char kScheduleTag = 'Y';
 constexpr char kSavedTag = 'O';
 constexpr char kBytesTag = 'B';
@@ -251,6 +253,7 @@ inline std::string pages() { return "mpages"; }
 inline std::string snapshot(std::uint64_t id) { return of_number(kSnapshotTag, id); }
 inline std::string snapshot_in(std::uint64_t slot) { return of_number(kSnapshotSlotTag, slot); }
 inline std::string folder_snapshots(InodeNumber directory) { return of_number(kFolderSnapshotsTag, directory); }
+inline std::string change_mark(InodeNumber directory) { return of_number(kChangeMarkTag, directory); }
 inline std::string schedule(InodeNumber directory) { return of_number(kScheduleTag, directory); }
 inline std::string bytes_of_file(InodeNumber inode) { return of_number(kBytesTag, inode); }
 inline std::string filed(std::uint64_t id) { return of_number(kFiledTag, id); }

@@ -16,18 +16,6 @@ Result<std::vector<SnapshotId>> snapshots_in_span(State& state, const SnapshotSp
   return std::move(folder.ids);
 }
 
-/// The directories in which the file has its names.
-Result<std::set<InodeNumber>> directories_of(State& state, const InodeRecord& file) {
-  std::set<InodeNumber> directories{file.parent};
-  if (file.attributes.link_count == 1) return directories;
-  const std::string prefix = keys::other_names(file.inode());
-  MENDFS_TRY_VOID(state.scan(prefix, keys::after_prefix(prefix), [&](std::string_view key, std::string_view) {
-    directories.insert(keys::big_endian_at(key, keys::kOtherNameDirectoryOffset));
-    return true;
-  }));
-  return directories;
-}
-
 }  // namespace
 
 Result<SnapshotTotals> load_snapshot_totals(State& state) {

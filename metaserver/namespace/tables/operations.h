@@ -101,6 +101,7 @@ Body apply_body(Context& context, const SettleCopy& command);
 // snapshots.cpp
 Body apply_body(Context& context, const TakeSnapshot& command);
 Body apply_body(Context& context, const AdvanceSnapshot& command);
+Body apply_body(Context& context, const HoldSnapshot& command);
 Body apply_body(Context& context, const SetSchedule& command);
 
 // sums.cpp

@@ -100,6 +100,16 @@ Result<void> move_name(State& state, InodeRecord& record, InodeNumber directory,
   return add_name(state, record, new_directory, new_name);
 }
 
+Result<std::set<InodeNumber>> directories_of(State& state, const InodeRecord& record) {
+  std::set<InodeNumber> directories{record.parent};
+  if (record.is_directory() || record.attributes.link_count == 1) return directories;
+  MENDFS_TRY_VOID(scan_other_names(state, record.inode(), [&](std::string_view key, std::string_view) {
+    directories.insert(keys::big_endian_at(key, keys::kOtherNameDirectoryOffset));
+    return true;
+  }));
+  return directories;
+}
+
 Result<std::vector<Ancestor>> folders_from(State& state, InodeNumber directory) {
   std::vector<Ancestor> folders;
   for (InodeNumber at = directory; at != 0; at = folders.back().folder.parent) {
@@ -114,11 +124,7 @@ Result<std::vector<Ancestor>> ancestors_of(State& state, const InodeRecord& reco
   if (record.is_orphan() || record.inode() == kRootInode) return std::vector<Ancestor>();
   MENDFS_TRY(std::vector<Ancestor> ancestors, folders_from(state, record.parent));
   if (record.is_directory() || record.attributes.link_count == 1) return ancestors;
-  std::set<InodeNumber> directories;
-  MENDFS_TRY_VOID(scan_other_names(state, record.inode(), [&](std::string_view key, std::string_view) {
-    directories.insert(keys::big_endian_at(key, keys::kOtherNameDirectoryOffset));
-    return true;
-  }));
+  MENDFS_TRY(const std::set<InodeNumber> directories, directories_of(state, record));
   std::set<InodeNumber> seen;
   for (const Ancestor& ancestor : ancestors) seen.insert(ancestor.inode);
   for (const InodeNumber directory : directories) {

@@ -4,6 +4,7 @@
 // names have keys of their own. Nothing is known of names that CountNames has not passed yet.
 #pragma once
 
+#include <set>
 #include <string>
 #include <vector>
 
@@ -23,6 +24,9 @@ Result<void> add_name(State& state, InodeRecord& record, InodeNumber directory, 
 Result<void> remove_name(State& state, InodeRecord& record, InodeNumber directory, const std::string& name);
 Result<void> move_name(State& state, InodeRecord& record, InodeNumber directory, const std::string& name,
                        InodeNumber new_directory, const std::string& new_name);
+
+/// Returns the directories in which the inode has its names. Requires: it has a name.
+Result<std::set<InodeNumber>> directories_of(State& state, const InodeRecord& record);
 
 struct Ancestor {
   InodeNumber inode = 0;

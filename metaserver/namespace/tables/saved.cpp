@@ -1,12 +1,15 @@
 #include "metaserver/namespace/tables/saved.h"
 
 #include <algorithm>
+#include <set>
 #include <tuple>
 #include <utility>
 
 #include "metaserver/namespace/records/folder_records.h"
 #include "metaserver/namespace/records/state_keys.h"
+#include "metaserver/namespace/tables/change_marks.h"
 #include "metaserver/namespace/tables/covers.h"
+#include "metaserver/namespace/tables/parents.h"
 
 namespace mendfs::metaserver {
 namespace {
@@ -40,6 +43,7 @@ class Saver {
 
  private:
   Result<void> save_name(InodeNumber directory, const std::string& key, const std::optional<std::string>& value) {
+    if (marks_changes_) MENDFS_TRY_VOID(mark_changed(state_, directory, newest_));
     MENDFS_TRY(const std::optional<DentryRecord> before, state_.get_record<DentryRecord>(key));
     if (before && before->born < newest_) {
       SavedRecord saved{before->born, {}, pack(*before)};
@@ -65,7 +69,11 @@ class Saver {
     MENDFS_TRY(const std::optional<InodeRecord> before, state_.get_record<InodeRecord>(key));
     // Two changes may have one ctime.
     const bool has_other_parts = has_changed(keys::xattrs(now.inode())) || has_changed(keys::other_names(now.inode()));
-    if (!before || (shown_of(*before) == shown_of(now) && !has_other_parts)) return {};
+    if (!before) return {};
+    const bool is_same = shown_of(*before) == shown_of(now) && !has_other_parts;
+    // A writer changes the bytes before its report changes the record.
+    if (!is_same || !now.writers.empty() || now.recovery) MENDFS_TRY_VOID(mark_above(*before));
+    if (is_same) return {};
     MENDFS_TRY(const Cover cover, cover_of_record(state_, *before, newest_));
     if (!cover.empty()) {
       MENDFS_TRY(std::vector<NamedValue> xattrs, all_xattrs(state_, *before));
@@ -79,6 +87,13 @@ class Saver {
     }
     now.snapshots.saved_at = newest_;
     state_.put_record(key, now);
+    return {};
+  }
+
+  Result<void> mark_above(const InodeRecord& record) {
+    if (!marks_changes_ || record.is_orphan() || record.inode() == kRootInode) return {};
+    MENDFS_TRY(const std::set<InodeNumber> directories, directories_of(state_, record));
+    for (const InodeNumber directory : directories) MENDFS_TRY_VOID(mark_changed(state_, directory, newest_));
     return {};
   }
 
@@ -98,6 +113,7 @@ class Saver {
   State& state_;
   const State::Changes& changes_;
   SnapshotId newest_;
+  bool marks_changes_ = level_in_use() >= 18;
 };
 
 }  // namespace

@@ -3,6 +3,7 @@
 import errno
 import fcntl
 import os
+import re
 import shutil
 import sqlite3
 import subprocess
@@ -190,6 +191,22 @@ class Snapshots(WithTrash):
         self.assertIn("at most", self.refused("snapshot", "schedule", self.lab, "--hourly", 200, "--daily", 1))
         self.assertIn("24 hourly", self.said("snapshot", "schedule", self.lab))
         self.assertEqual(self.told("snapshot", "schedule", self.lab, "--off")["hourly"], 0)
+
+    def test_a_held_snapshot_goes_only_with_a_file_on_the_host_of_the_metaserver(self):
+        self.snapshot(self.lab, "monday")
+        for time in ("0", "off", "inherit", "3651d", "soon"):
+            self.assertIn("like 24h", self.refused("snapshot", "hold", self.lab, "monday", "--for", time))
+        held = self.told("snapshot", "hold", self.lab, "monday", "--for", "90d")
+        self.assertAlmostEqual((int(held["held_until_ns"]) - int(held["time_ns"])) / 86_400e9, 90, places=1)
+        self.assertIn("held until", self.said("snapshot", "list", self.lab))
+        self.assertIn("held until", self.refused("snapshot", "delete", "/lab", "monday"))
+        refusal = self.refused("snapshot", "delete", self.lab, "monday")
+        (self.system.metaserver.store / re.search(r"create the file (\S+)", refusal)[1]).touch()
+        self.said("snapshot", "delete", self.lab, "monday")
+
+        self.assertIn("--hourly", self.refused("snapshot", "schedule", self.lab, "--hold", "1h"))
+        self.assertEqual(self.told("snapshot", "schedule", self.lab, "--daily", 7, "--hold", "2d")["hold_seconds"], 172_800)
+        eventually(lambda: "held until" in self.said("snapshot", "list", self.lab), "the schedule holds its snapshot")
 
     @unittest.skipUnless(os.geteuid() == 0, "only root can be other users")
     def test_users_see_what_they_could_read(self):

@@ -94,6 +94,22 @@ class Trash(WithTrash):
     def setUp(self):
         self.start()
 
+    def test_a_restore_is_planned_and_goes_into_another_folder(self):
+        for name in ("lab", "rescued"):
+            (self.mnt / name).mkdir()
+        for name in ("one", "two"):
+            (self.mnt / "lab" / name).write_text(name)
+            (self.mnt / "lab" / name).unlink()
+        self.assertIn("would restore 2 files", self.said("trash", "restore", self.mnt / "lab", "--dry-run"))
+        planned = self.told("trash", "restore", "/lab/one", "--dry-run", "--to", "/rescued")
+        self.assertEqual([entry["path"] for entry in planned["first_entries"]], ["/lab/one"])
+        self.assertEqual(os.listdir(self.mnt / "lab"), [])
+        self.assertIn("same mount", self.refused("trash", "restore", self.mnt / "lab", "--to", self.system.directory))
+        self.assertIn("both", self.refused("trash", "restore", "/lab", "--to", "rescued"))
+        self.said("trash", "restore", "/lab/one", "--to", "/rescued")
+        self.said("trash", "restore", self.mnt / "lab", "--to", self.mnt / "rescued")
+        self.assertEqual([(self.mnt / "rescued" / name).read_text() for name in ("one", "lab/two")], ["one", "two"])
+
     def test_a_tree_comes_back_after_rm_rf(self):
         tree = self.mnt / "tree"
         (tree / "a" / "b").mkdir(parents=True)

@@ -71,10 +71,12 @@ TEST_CASE("a folder request with an unknown operation, or without its end, is ma
 
 TEST_CASE("an operation on a folder says whether it only reads", "[folder]") {
   using Operations = std::vector<FolderOperation>;
-  for (const auto& read : Operations{Measure{}, ListTrash{}, ListVersions{}, ListSnapshots{}, CompareSnapshots{}})
+  for (const auto& read :
+       Operations{Measure{}, ListTrash{}, ListVersions{}, ListSnapshots{}, CompareSnapshots{}, PlanRestore{}})
     CHECK(request_for(read).only_reads());
-  for (const auto& change : Operations{Set{}, RestoreTrash{}, EmptyTrash{}, RestoreVersion{}, CreateSnapshot{},
-                                       DeleteSnapshot{}, ScheduleSnapshots{}})
+  for (const auto& change :
+       Operations{Set{}, RestoreTrash{}, EmptyTrash{}, RestoreVersion{}, CreateSnapshot{}, DeleteSnapshot{},
+                  ScheduleSnapshots{}, ScheduleHeldSnapshots{}, HoldSnapshot{}, RestoreTrashTo{}})
     CHECK_FALSE(request_for(change).only_reads());
 }
 

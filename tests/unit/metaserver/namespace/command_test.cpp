@@ -96,7 +96,8 @@ std::vector<Command> one_of_each() {
       AcceptRestore{},
       EndRestore{},
       SetAudit{5, false},
-      ChangeShare{ChangeShare::Change::Resume, {"id", "hash", "/a", true, 1, 5, 6, {7}, 8, 9, 10}, 11}};
+      ChangeShare{ChangeShare::Change::Resume, {"id", "hash", "/a", true, 1, 5, 6, {7}, 8, 9, 10}, 11},
+      HoldSnapshot{5, {6, 7}}};
   REQUIRE(bodies.size() == std::variant_size_v<Command::Kinds>);
   std::vector<Command> commands;
   for (Command::Body& body : bodies) {

@@ -164,6 +164,50 @@ TEST_CASE_METHOD(SnapshotsFixture, "a snapshot stays what a walk saw, whatever i
   for (const Attributes& inode : all) CHECK((inode.link_count > 0 || protocol::is_layer(inode.mode)));
 }
 
+TEST_CASE_METHOD(SnapshotsFixture, "a directory counts as unchanged only if a full walk finds no change") {
+  REQUIRE(apply(RaiseLevel{18}).code == ErrorCode::Ok);
+  std::mt19937 random(GENERATE(1u, 2u, 3u, 4u));
+  // What was below each directory. Its own times are its parent's matter.
+  std::map<SnapshotId, std::map<InodeNumber, Tree>> kept;
+  const auto below = [this](InodeNumber directory) {
+    Tree tree;
+    add_tree(directory, "", tree);
+    return tree;
+  };
+  std::size_t unchanged_count = 0;
+  for (int i = 0; i < 300; ++i) {
+    change_anything(random, all_directories());
+    if (random() % 6 != 0) continue;
+    const std::vector<InodeNumber> directories = all_directories();
+    for (const auto& [id, trees] : kept) {
+      for (const auto& [directory, tree] : trees) {
+        if (!*names->is_unchanged_since(**names->snapshot(id), directory)) continue;
+        ++unchanged_count;
+        REQUIRE(std::ranges::count(directories, directory) == 1);
+        REQUIRE(below(directory) == tree);
+      }
+    }
+    std::map<InodeNumber, Tree>& trees = kept[take(kRootInode, std::to_string(i))];
+    for (const InodeNumber directory : directories) trees[directory] = below(directory);
+    if (kept.size() > 3) drop(kept.extract(std::next(kept.begin(), static_cast<long>(random() % 4))).key());
+  }
+  CHECK(unchanged_count > 100);
+  delete_orphans();
+  CHECK(count_keys(keys::kChangeMarkTag) <= all_directories().size());
+}
+
+TEST_CASE_METHOD(SnapshotsFixture, "a deletion that has not seen the newest hold is refused") {
+  const AtLevel level(18);
+  REQUIRE(apply(RaiseLevel{18}).code == ErrorCode::Ok);
+  const SnapshotId id = take(kRootInode, "monday");
+  REQUIRE(apply(HoldSnapshot{id, {5, 9}}).code == ErrorCode::Ok);
+  REQUIRE(apply(HoldSnapshot{id, {7, 1}}).code == ErrorCode::Ok);
+  CHECK(apply(AdvanceSnapshot{id, Step::Hide}).code == ErrorCode::Busy);
+  CHECK(apply(AdvanceSnapshot{id, Step::Hide, {5, 9}}).code == ErrorCode::Busy);
+  CHECK(apply(AdvanceSnapshot{id, Step::Hide, {7, 9}}).code == ErrorCode::Ok);
+  CHECK(apply(HoldSnapshot{id, {8, 9}}).code == ErrorCode::Stale);
+}
+
 TEST_CASE_METHOD(SnapshotsFixture, "a directory takes its snapshots along, and gets none where it comes to") {
   const InodeNumber lab = directory(kRootInode, "lab");
   const InodeNumber other = directory(kRootInode, "other");
