@@ -151,7 +151,7 @@ struct ScheduleCountsJson {
     v("hourly", schedule.hourly);
     v("daily", schedule.daily);
     v("weekly", schedule.weekly);
-    v("hold_seconds", schedule.hold / 1'000'000'000);
+    if (schedule.hold != 0) v("hold_seconds", schedule.hold / 1'000'000'000);
   }
 };
 
