@@ -159,6 +159,7 @@ mendfs_library(rpc lib/rpc DEPENDS mendfs_env ${XMLRPC_LIBRARY} ${XMLRPC_UTIL_LI
 mendfs_library(answers lib/answers DEPENDS mendfs_rpc)
 mendfs_library(protocol lib/protocol LAYERS common meta block control DEPENDS mendfs_block mendfs_answers)
 mendfs_library(client lib/client LAYERS base session cache state read write ops DEPENDS mendfs_protocol)
+mendfs_library(mirror lib/mirror LAYERS base send receive DEPENDS mendfs_client)
 mendfs_library(cli lib/cli DEPENDS mendfs_env CLI11::CLI11)
 mendfs_library(program lib/program DEPENDS mendfs_cli mendfs_kv mendfs_posix)
 
@@ -177,8 +178,8 @@ mendfs_library(dataprocess dataserver/process DEPENDS mendfs_dataservice mendfs_
 mendfs_library(fuse fuseclient LAYERS system requests keeper
   DEPENDS mendfs_client mendfs_cli mendfs_posix PkgConfig::fuse3)
 mendfs_library(corrupt corrupt DEPENDS mendfs_protocol mendfs_cli nlohmann_json::nlohmann_json)
-mendfs_library(mend mend LAYERS base files cluster setup host
-  DEPENDS mendfs_protocol mendfs_raft mendfs_store mendfs_cli mendfs_posix nlohmann_json::nlohmann_json)
+mendfs_library(mend mend LAYERS base files cluster setup host sites
+  DEPENDS mendfs_protocol mendfs_raft mendfs_store mendfs_mirror mendfs_cli mendfs_posix nlohmann_json::nlohmann_json)
 mendfs_library(http gateway/http DEPENDS mendfs_env Boost::headers EXPAT::EXPAT)
 mendfs_library(files gateway/files DEPENDS mendfs_client mendfs_http)
 mendfs_library(s3 gateway/s3 LAYERS wire store service DEPENDS mendfs_files OpenSSL::Crypto ${ISAL_LIBRARY})

@@ -47,6 +47,8 @@ int main(int argc, char** argv) {
   if (!world.ok()) return say(mend::complain(world.error()));
   choice.has_key = (*world)->has_key();
   Env env = (*world)->env();
+  choice.env = &env;
+  choice.metaservers = found->addresses;
   mend::Servers servers(env.loop, env.network, std::move(*found));
   mend::Outcome outcome;
   Scope scope;

@@ -121,6 +121,11 @@ mendfs_library(simgateway sim/gateway DEPENDS mendfs_simcluster mendfs_gateway)
 mendfs_simulation(sim_gateway sim/gateway mendfs_simgateway)
 mendfs_run(sim_gateway sim sim_gateway)
 
+# Mirrors, streams and rollbacks between two folders of such a cluster.
+mendfs_library(simmirror sim/mirror DEPENDS mendfs_simcluster mendfs_mirror)
+mendfs_simulation(sim_mirror sim/mirror mendfs_simmirror)
+mendfs_run(sim_mirror sim sim_mirror)
+
 # Fuzz targets need clang and libraries built for it: tests/fuzz/run makes that build beside this one.
 if(MENDFS_FUZZ)
   add_subdirectory(fuzz)

@@ -214,16 +214,37 @@ struct LargeSnapshot {
   }
 };
 
+/// The newest snapshot that a folder has received.
+struct MirrorStatus {
+  std::string path;
+  std::string name;
+  std::uint64_t age_seconds = 0;                    // since it was taken at its source
+  std::optional<std::uint64_t> late_after_seconds;  // only if `mend mirror` has brought it
+  bool is_whole = true;                             // else its source could not read some files
+
+  bool is_late() const { return late_after_seconds && age_seconds > *late_after_seconds; }
+  template <class V>
+  void fields(V& v) {
+    v("path", path);
+    v("name", name);
+    v("age_seconds", age_seconds);
+    v("late_after_seconds", late_after_seconds);
+    v("is_whole", is_whole);
+  }
+};
+
 struct SnapshotsStatus {
   std::uint64_t count = 0;
   std::optional<std::uint64_t> bytes;  // empty until they are counted
   std::optional<std::vector<LargeSnapshot>> largest;
+  std::optional<std::vector<MirrorStatus>> received;
 
   template <class V>
   void fields(V& v) {
     v("count", count);
     v("bytes", bytes);
     v("largest", largest);
+    v("received", received);
   }
 };
 

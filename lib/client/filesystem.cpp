@@ -96,6 +96,17 @@ Task<Result<protocol::ChangedNamesRequest::Answer>> Filesystem::changed_names(In
                                                                               protocol::FeedPosition since) {
   return parts_->names.changed_names(inode, since);
 }
+Task<Result<SeeRequest::Answer>> Filesystem::see(InodeNumber inode, std::string name) {
+  SeeRequest request;
+  request.inode = inode;
+  request.name = std::move(name);
+  MENDFS_CO_TRY(auto answer, co_await parts_->meta.call(std::move(request), inode));
+  co_return std::move(answer.reply);
+}
+Task<Result<CompareRequest::Answer>> Filesystem::compare(CompareRequest request) {
+  MENDFS_CO_TRY(auto answer, co_await parts_->meta.call(request));
+  co_return std::move(answer.reply);
+}
 Task<Result<std::string>> Filesystem::get_xattr(InodeNumber inode, std::string name) {
   return parts_->names.get_xattr(inode, std::move(name));
 }
@@ -181,7 +192,11 @@ Task<Result<void>> Filesystem::clone(Uuid offer, HandleId target) { return parts
 
 Task<Result<DataMap>> Filesystem::map_top(HandleId handle, std::uint64_t offset) {
   MENDFS_CO_TRY(std::shared_ptr<Handle> found, parts_->handles.find(handle));
-  co_return co_await parts_->holes.map_top(std::move(found), offset);
+  co_return co_await parts_->holes.map_layers(found->file->ref(), 1, offset);
+}
+
+Task<Result<DataMap>> Filesystem::map_layers(Attributes file, std::size_t layer_count, std::uint64_t offset) {
+  return parts_->holes.map_layers(ref_of(file), layer_count, offset);
 }
 
 Task<Result<DataMap>> Filesystem::map_stored(HandleId handle, std::uint64_t offset) {

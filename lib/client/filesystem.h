@@ -30,6 +30,7 @@
 #include "env/random.h"
 #include "env/task.h"
 #include "protocol/meta/changed_names.h"
+#include "protocol/meta/compare.h"
 #include "protocol/meta/folder.h"
 #include "protocol/meta/locks.h"
 #include "protocol/meta/meta.h"
@@ -88,6 +89,9 @@ class Filesystem {
                                                             ListForm form = ListForm::NamesWithAttributes);
   /// Keeps a listing up to date that was begun after `since`, with ListForm::Fresh.
   Task<Result<protocol::ChangedNamesRequest::Answer>> changed_names(InodeNumber inode, protocol::FeedPosition since);
+  // These two tell what the metaserver has, without what this mount has not reported yet.
+  Task<Result<protocol::SeeRequest::Answer>> see(InodeNumber inode, std::string name = {});
+  Task<Result<protocol::CompareRequest::Answer>> compare(protocol::CompareRequest request);
   Task<Result<std::string>> get_xattr(InodeNumber inode, std::string name);
   Task<Result<std::vector<std::string>>> list_xattrs(InodeNumber inode);
   Task<Result<void>> set_xattr(protocol::SetXattrRequest request);
@@ -137,6 +141,9 @@ class Filesystem {
   Task<Result<void>> clone(Uuid offer, HandleId target);
   /// Where the top of a file has blocks of its own, from `offset` on: also those that it has made holes.
   Task<Result<DataMap>> map_top(HandleId handle, std::uint64_t offset);
+  /// The same for the top and the layers below it, `layer_count` in all. Unavailable: not all dataservers tell now, or
+  /// the attributes are old. Requires: layer_count > 0.
+  Task<Result<DataMap>> map_layers(protocol::Attributes file, std::size_t layer_count, std::uint64_t offset);
   // What the dataservers have of a file, also beyond its end. Unavailable: not all of them tell now.
   Task<Result<DataMap>> map_stored(HandleId handle, std::uint64_t offset);
   /// Requires: size > 0.

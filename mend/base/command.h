@@ -12,8 +12,10 @@
 
 #include <functional>
 #include <string>
+#include <vector>
 
 #include "cli/command_line.h"
+#include "env/env.h"
 #include "env/task.h"
 #include "mend/base/find.h"
 #include "mend/base/mounted_path.h"
@@ -45,6 +47,9 @@ struct Choice {
   std::string key_file;                // --key; empty: not given
   bool has_key = false;                // that one, or the host's
   std::string* path = nullptr;         // what add_path() has found; run() gets it as the metaserver knows it
+  // For a command that opens a session. They are set before run() is called.
+  Env* env = nullptr;
+  std::vector<Address> metaservers;
 };
 
 /// What the metaserver calls a path in a mount, of all of the filesystem or of a folder. Any other path is taken for

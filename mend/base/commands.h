@@ -29,6 +29,9 @@ void add_set(CLI::App& group, Choice& choice);
 void add_folder_commands(CLI::App& group, Choice& choice);  // du, trash, versions
 void add_clone(CLI::App& group, Choice& choice);
 void add_snapshot(CLI::App& app, Choice& choice);
+void add_snapshot_rollback(CLI::App& group, Choice& choice);
+void add_mirror(CLI::App& group, Choice& choice);
+void add_send_and_receive(CLI::App& app, Choice& choice);
 void add_simulate(CLI::App& app, Choice& choice);
 void add_meta(CLI::App& app, Choice& choice);
 void add_checkpoint(CLI::App& app, Choice& choice);
@@ -63,6 +66,8 @@ inline void add_commands(CLI::App& app, Choice& choice) {
   add_set(app, choice);
   add_folder_commands(app, choice);
   add_snapshot(app, choice);
+  add_mirror(app, choice);
+  add_send_and_receive(app, choice);
   add_clone(app, choice);
   add_simulate(app, choice);
   CLI::App& server = *app.add_subcommand("server", "The dataservers of the filesystem");

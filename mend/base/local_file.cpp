@@ -30,6 +30,16 @@ Result<void> read_local_file(const std::string& path, const std::function<Result
   }
 }
 
+Result<void> sync_descriptor(int descriptor, const std::string& what) {
+  if (::fsync(descriptor) == 0 || errno == EINVAL || errno == EROFS) return {};
+  return error_from_errno(errno, what);
+}
+
+Result<void> remove_local_file(const std::string& path) {
+  if (::unlink(path.c_str()) == 0 || errno == ENOENT) return {};
+  return error_from_errno(errno, "cannot remove " + path);
+}
+
 SecretDraft::~SecretDraft() {
   if (!name_.empty()) ::unlink(name_.c_str());
 }

@@ -13,6 +13,11 @@ namespace mendfs::mend {
 /// Gives all of a file or pipe to `take`, until that fails.
 Result<void> read_local_file(const std::string& path, const std::function<Result<void>(std::string_view)>& take);
 
+/// What was written survives a power cut. A pipe or a tape has nothing to sync.
+Result<void> sync_descriptor(int descriptor, const std::string& what);
+/// It is fine if there is none.
+Result<void> remove_local_file(const std::string& path);
+
 /// A file that only its owner can read, and that gets its name when it is whole. Until then an older one stays.
 class SecretDraft {
  public:

@@ -124,6 +124,14 @@ std::string describe_held_space(const answers::SnapshotsStatus& snapshots) {
   return lines;
 }
 
+std::string describe_received(const std::vector<answers::MirrorStatus>& all) {
+  std::string lines;
+  for (const answers::MirrorStatus& one : all)
+    lines += fmt::format("{:<13}{} has {}, taken {} ago\n", lines.empty() ? "received" : "", one.path, one.name,
+                         duration(static_cast<double>(one.age_seconds)));
+  return lines;
+}
+
 std::string describe_rescue(const answers::RescueStatus& rescue) {
   const std::string behind = duration(static_cast<double>(rescue.behind_seconds));
   if (rescue.dataservers.empty())
@@ -204,6 +212,7 @@ std::string describe(const std::string& metaserver, const answers::StatusReport&
   if (status.rescue) lines += describe_rescue(*status.rescue);
   lines += describe_trash_reach(status.trash, status.time_ns);
   if (status.snapshots) lines += describe_held_space(*status.snapshots);
+  if (status.snapshots && status.snapshots->received) lines += describe_received(*status.snapshots->received);
   if (status.upgrade) lines += describe_upgrade_briefly(*status.upgrade);
   for (const answers::Session& session : status.sessions) {
     const std::string& client = session.client;

@@ -25,6 +25,9 @@ struct FolderCommand {
   }
 };
 
+/// An option for a time like 90d, in nanoseconds.
+CLI::Option* add_hold_time(CLI::App& app, const char* flag, std::int64_t& length, const char* description);
+
 /// Returns the arguments with which `run` will be called, so that the caller can bind options to them. `app` owns them.
 template <class Arguments>
 Arguments& add_folder_options(CLI::App& app, Task<Outcome> (*run)(FolderCommand, Arguments),

@@ -115,16 +115,6 @@ void add_snapshot_name(CLI::App& app, std::string& name) {
   app.add_option("name", name, "The snapshot")->type_name("NAME")->required();
 }
 
-CLI::Option* add_hold_time(CLI::App& app, const char* flag, std::int64_t& length, const char* description) {
-  const auto refusal = [](const std::string& text) {
-    const Result<std::int64_t> time = parse_retention(text);
-    return std::string(
-        time && Duration(*time) >= std::chrono::seconds(1) ? "" : "write a time like 24h or 90d, up to 3650d");
-  };
-  const auto take = [&length](const std::string& text) { length = *parse_retention(text); };
-  return app.add_option_function<std::string>(flag, take, description)->type_name("TIME")->check(refusal);
-}
-
 void add_snapshot_schedule(CLI::App& group, Choice& choice) {
   CLI::App& app = add_command(group, "schedule",
                               "Has snapshots of a folder taken and deleted by the clock, the first one now. Replaces "
@@ -146,6 +136,16 @@ void add_snapshot_schedule(CLI::App& group, Choice& choice) {
 
 }  // namespace
 
+CLI::Option* add_hold_time(CLI::App& app, const char* flag, std::int64_t& length, const char* description) {
+  const auto refusal = [](const std::string& text) {
+    const Result<std::int64_t> time = parse_retention(text);
+    return std::string(
+        time && Duration(*time) >= std::chrono::seconds(1) ? "" : "write a time like 24h or 90d, up to 3650d");
+  };
+  const auto take = [&length](const std::string& text) { length = *parse_retention(text); };
+  return app.add_option_function<std::string>(flag, take, description)->type_name("TIME")->check(refusal);
+}
+
 void add_snapshot(CLI::App& app, Choice& choice) {
   CLI::App& group = *app.add_subcommand("snapshot", "A folder as it was at one moment, read-only in FOLDER/.snap/NAME");
   group.require_subcommand(1);
@@ -162,6 +162,7 @@ void add_snapshot(CLI::App& app, Choice& choice) {
   add_snapshot_name(hold, held.name);
   add_hold_time(hold, "--for", held.length, "How long from now on, as in 90d")->required();
   add_snapshot_schedule(group, choice);
+  add_snapshot_rollback(group, choice);
   CLI::App& diff =
       add_command(group, "diff", "Lists the paths that were added, removed or modified since a snapshot.", choice);
   folder_op::CompareSnapshots& compare = add_folder_options(diff, compare_snapshots, "The folder", choice);

@@ -27,9 +27,10 @@ class HostWorker {
   Result<void> prepare(const HostPlan& plan) const;
   /// Has systemd start them, now and at each boot. Without `waits`, it tries until they can start.
   Result<void> start(const std::vector<Service>& services, bool waits = true) const;
+  /// Runs a program. If that fails, the error begins with `failure`.
+  Result<void> run(std::vector<std::string> command, const char* failure) const;
 
  private:
-  Result<void> run(std::vector<std::string> command, const char* failure) const;
   /// Makes all changes to the filesystems of these folders survive a power cut.
   Result<void> sync(const std::set<std::string>& folders) const;
 

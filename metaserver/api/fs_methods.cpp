@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "env/future.h"
+#include "metaserver/snapshots/comparison.h"
 #include "protocol/meta/mode.h"
 #include "protocol/meta/take_over.h"
 
@@ -130,6 +131,8 @@ void FsMethods::add_to(rpc::MethodTable& methods) {
   add<ReadLinkRequest>(methods, "A symlink's target.");
   add<ReadDirectoryRequest>(methods, "A page of a directory, with attributes.");
   add<ChangedNamesRequest>(methods, "The names in a directory that have changed since a log entry.");
+  add<SeeRequest>(methods, "All that is known of an inode, for a mirror.");
+  add<CompareRequest>(methods, "A page of the names that differ between two directories, for a mirror.");
   add<OpenRequest>(methods, "Opens an inode; a writer's session gets an open-for-write lease.");
   add<ReportRequest>(methods, "Size and times that a writer has learnt; ends its open-for-write lease at close.");
   add<RecordReadsRequest>(methods, "When inodes were last read.");
@@ -262,6 +265,10 @@ Task<Result<Outcome>> FsMethods::answer(Request request) {
     co_return co_await locks_.change(std::move(request));
   } else if constexpr (std::is_same_v<Request, LookupRequest> || std::is_same_v<Request, ReadDirectoryRequest>) {
     co_return co_await look(std::move(request));
+  } else if constexpr (std::is_same_v<Request, SeeRequest>) {
+    co_return to_outcome(co_await see_file(leading_.names, std::move(request)));
+  } else if constexpr (std::is_same_v<Request, CompareRequest>) {
+    co_return to_outcome(co_await compare_folders(leading_.loop, leading_.names, request));
   } else if constexpr (Request::kMayChange) {
     co_return co_await change(std::move(request));
   } else {
@@ -327,7 +334,7 @@ Task<Result<Outcome>> FsMethods::change(Request request) {
     }
   }
   if constexpr (std::is_same_v<Request, SetXattrRequest>) {
-    if (RedundancyKeeper::is_attribute(request.name)) co_return co_await redundancy_.set_attribute(std::move(request));
+    if (is_storage_setting(request.name)) co_return co_await redundancy_.set_attribute(std::move(request));
   }
   if constexpr (std::is_same_v<Request, MakeRequest>) {
     // If others look into the directory, they would wait for the size.
@@ -438,7 +445,7 @@ Result<ChangedNamesRequest::Answer> FsMethods::read(const ChangedNamesRequest& r
 }
 
 Result<XattrReply> FsMethods::read(const GetXattrRequest& request) {
-  if (RedundancyKeeper::is_attribute(request.name)) {
+  if (is_storage_setting(request.name)) {
     MENDFS_TRY(std::string words, redundancy_.attribute(request.inode, request.name));
     return XattrReply{std::move(words)};
   }

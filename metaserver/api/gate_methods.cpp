@@ -65,7 +65,7 @@ Task<Result<rpc::Value>> GateMethods::accept() {
   MENDFS_CO_TRY(const RestoreRecord last, leading_.names.last_restore());
   if (was_held && last.has_dropped_hold)
     MENDFS_CO_TRY_VOID(
-        take_permit(leading_.env.disk, "allow-accept", "this would free a held snapshot that the restore has dropped"));
+        take_permit(leading_.env.disk, "allow-accept", "this may free a held snapshot that the restore has dropped"));
   MENDFS_CO_TRY_VOID(co_await gate_.open());
   co_return rpc::Value(was_held);
 }

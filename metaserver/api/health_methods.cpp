@@ -151,6 +151,12 @@ std::uint64_t HealthMethods::drain_space_missing(const RingState& ring) const {
   return missing ? ((*missing >> 20) + 1) << 20 : 0;
 }
 
+Result<answers::SnapshotsStatus> HealthMethods::describe_snapshots() {
+  MENDFS_TRY(answers::SnapshotsStatus status, snapshots_.describe());
+  MENDFS_TRY(status.received, arrivals_.describe());
+  return status;
+}
+
 Result<Health> HealthMethods::gather() {
   MENDFS_TRY(const SharedRing ring, leading_.map.state());
   Health found;
@@ -203,7 +209,10 @@ Task<Result<answers::Verdict>> HealthMethods::verdict(std::uint64_t seconds) {
   const DamageSurvey::Count count = co_await survey_.count(deadline);
   // The verdict does not depend on it.
   co_await snapshots_.count(std::min(deadline, leading_.loop.now() + std::chrono::seconds(1)));
+  MENDFS_CO_TRY_VOID(co_await arrivals_.read_all());
   MENDFS_CO_TRY(Health found, gather());
+  MENDFS_CO_TRY(const auto received, arrivals_.describe());
+  if (received) found.received = *received;
   found.unreadable_files = count.files;
   found.unreadable_in_trash = count.in_trash;
   found.unreadable_in_held_snapshots = count.in_held_snapshots;

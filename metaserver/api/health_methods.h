@@ -17,6 +17,7 @@
 #include "metaserver/placement/holder_keeper.h"
 #include "metaserver/placement/plan_options.h"
 #include "metaserver/rescue/rescue_copier.h"
+#include "metaserver/snapshots/arrivals.h"
 #include "metaserver/snapshots/snapshot_space.h"
 #include "rpc/method_table.h"
 
@@ -31,6 +32,7 @@ class HealthMethods {
         plan_(plan),
         holders_(holders),
         snapshots_(snapshots),
+        arrivals_(leading),
         rescue_(rescue),
         disk_names_(leading),
         survey_(leading),
@@ -41,7 +43,7 @@ class HealthMethods {
   Task<Result<answers::Verdict>> verdict(std::uint64_t seconds);
   /// Returns the bytes that the other dataservers lack for what those hold that are being emptied, rounded up to a MiB.
   std::uint64_t drain_space_missing(const RingState& ring) const;
-  Result<answers::SnapshotsStatus> describe_snapshots() { return snapshots_.describe(); }
+  Result<answers::SnapshotsStatus> describe_snapshots();
   std::optional<answers::RescueStatus> describe_rescue() const { return rescue_.status(); }
   const DiskNames& disk_names() const { return disk_names_; }
 
@@ -61,6 +63,7 @@ class HealthMethods {
   const PlanOptions plan_;
   const HolderKeeper& holders_;
   SnapshotSpace& snapshots_;
+  Arrivals arrivals_;
   const RescueCopier& rescue_;
   DiskNames disk_names_;
   DamageSurvey survey_;

@@ -63,8 +63,18 @@ void tell_of_rescue(MetricsText& text, const std::string& prefix, const answers:
             static_cast<double>(rescue.behind_seconds));
 }
 
+void tell_of_mirrors(MetricsText& text, const std::string& prefix, const std::vector<answers::MirrorStatus>& all) {
+  text.begin(prefix + "mirror_age_seconds", "gauge", "The age of the newest snapshot that a folder has received.");
+  for (const answers::MirrorStatus& one : all) text.add(static_cast<double>(one.age_seconds), {{"path", one.path}});
+  text.begin(prefix + "mirror_late", "gauge", "1 if two runs of its mirror are missing.");
+  for (const answers::MirrorStatus& one : all) text.add(one.is_late() ? 1 : 0, {{"path", one.path}});
+  text.begin(prefix + "mirror_lacks_files", "gauge", "1 if the source of that snapshot could not read some files.");
+  for (const answers::MirrorStatus& one : all) text.add(one.is_whole ? 0 : 1, {{"path", one.path}});
+}
+
 void tell_of_snapshots(MetricsText& text, const std::string& prefix, const answers::SnapshotsStatus& snapshots) {
   text.tell(prefix + "snapshots", "gauge", "Snapshots of all folders.", static_cast<double>(snapshots.count));
+  if (snapshots.received) tell_of_mirrors(text, prefix, *snapshots.received);
   if (!snapshots.bytes) return;
   text.tell(prefix + "snapshot_bytes", "gauge", "About so many bytes of files only snapshots have.",
             static_cast<double>(*snapshots.bytes));

@@ -12,8 +12,8 @@ namespace mendfs::metaserver {
 
 using Holds = std::map<SnapshotId, Hold>;
 
-/// Returns the holds that are not over at `now`. The running time is the logged one, so a hold can seem to last a few
-/// minutes longer than it does.
+/// Returns the holds that are not over at `now`. The running time is the logged one, so a hold can seem to last up to
+/// 20 minutes longer than it does.
 Task<Result<Holds>> find_holds(Namespace& names, WallTime now);
 /// Returns one of `holds` that `others` lacks or has shorter, or 0.
 SnapshotId find_dropped_hold(const Holds& holds, const Holds& others);

@@ -131,7 +131,8 @@ Task<Result<bool>> has_dropped_hold(Env& env, Namespace& present) {
   const std::vector<std::string> names = saved_checkpoints(env.disk);
   for (const std::string& name : names) {
     const Result<Holds> holds = co_await find_saved_holds(env, name);
-    if (!holds.ok()) continue;
+    if (holds.code() == ErrorCode::NotFound || holds.code() == ErrorCode::Corruption) continue;
+    if (!holds.ok()) co_return true;
     for (const auto& hold : *holds) {
       MENDFS_CO_TRY(const std::optional<SnapshotRecord> own, present.snapshot(hold.first));
       if (!own || own->is_deleted()) co_return true;

@@ -26,7 +26,8 @@ Task<Result<void>> accept_here(Disk& disk, std::uint64_t epoch);
 /// none if it is of another filesystem than `cluster`, or from before a restore that was accepted.
 Task<Result<std::vector<protocol::CutRecord>>> find_untold_in_checkpoint(Env& env, ClusterId cluster, std::string name);
 
-/// Whether a saved checkpoint has a held snapshot that `present` lacks. One that cannot be opened is no way back.
+/// Whether a saved checkpoint may have a held snapshot that `present` lacks. One that is missing or damaged is no way
+/// back. One that cannot be read now may have any.
 Task<Result<bool>> has_dropped_hold(Env& env, Namespace& present);
 
 /// What a checkpoint has, and the present metadata has neither under a name nor in its trash.

@@ -59,6 +59,7 @@ class Judge {
     judge_undone_copy();
     judge_group_size();
     judge_trash();
+    judge_mirrors();
     for (Finding& finding : judge_hosts(health_)) found_.push_back(std::move(finding));
     if (!health_.unchecked.empty())
       add(Busy, "files", "Not all files have been checked",
@@ -97,6 +98,19 @@ class Judge {
       add(Bad, "copies", "No dataserver has a complete copy of some blocks",
           "Start the dataservers with the disks that they had. If those are gone, give the blocks up with `mend "
           "declare-lost`.");
+  }
+
+  /// These are notes: the fault is at another site, and may be its loss.
+  void judge_mirrors() {
+    for (const answers::MirrorStatus& one : health_.received) {
+      if (one.is_late())
+        add(Note, "files",
+            fmt::format("The mirror in {} is {} old", one.path, counted(one.age_seconds / 3600, "hour", "hours")),
+            "Run its `mend mirror` by hand, which says what is wrong.");
+      if (!one.is_whole)
+        add(Note, "files", fmt::format("The newest snapshot that {} has received lacks files", one.path),
+            "Its source could not read them. `mend damaged` lists them there.");
+    }
   }
 
   void judge_metaservers() {

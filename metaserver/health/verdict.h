@@ -61,6 +61,7 @@ struct Health {
   std::vector<Copies> ranges;
   std::vector<Metaserver> metaservers;
   std::vector<answers::JobStatus> jobs;
+  std::vector<answers::MirrorStatus> received;
   std::optional<answers::RescueStatus> rescue;
   /// A rescue copy with changes that this metadata lacks, and whether a restore has undone them on purpose.
   std::optional<std::uint64_t> undone_copy;

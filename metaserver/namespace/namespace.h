@@ -304,6 +304,9 @@ class Namespace {
   Result<SeenInode> see(InodeNumber number);
   /// Whether all below a directory is certain to be as it was in the snapshot. `directory`: its live number.
   Result<bool> is_unchanged_since(const SnapshotRecord& snapshot, InodeNumber directory);
+  /// True only if both numbers are of one inode, and nothing has changed of it or below it since the snapshot. Each is
+  /// a number of that snapshot, of a later one, or of the present.
+  Result<bool> is_untouched_since(const SnapshotRecord& snapshot, InodeNumber one, InodeNumber other);
   /// The snapshots that read the bytes of this file as they are now. Those that were saved: saved_files().
   Result<std::vector<SnapshotId>> snapshots_sharing(InodeNumber inode);
   Result<protocol::Schedule> schedule(InodeNumber folder);

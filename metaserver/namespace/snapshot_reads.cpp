@@ -138,6 +138,20 @@ Result<bool> Namespace::is_unchanged_since(const SnapshotRecord& snapshot, Inode
   return metaserver::is_unchanged_since(state_, directory, snapshot);
 }
 
+Result<bool> Namespace::is_untouched_since(const SnapshotRecord& snapshot, InodeNumber one, InodeNumber other) {
+  MENDFS_TRY(const SnapshotNumbers numbers, SnapshotNumbers::load(state_));
+  const auto origin_of = [&](InodeNumber number) {
+    const auto parts = protocol::is_in_snapshot(number) ? numbers.split(number) : std::nullopt;
+    return parts ? parts->origin : number;
+  };
+  const InodeNumber origin = origin_of(one);
+  if (origin != origin_of(other)) return false;
+  MENDFS_TRY(const std::optional<InodeRecord> record, state_.get_record<InodeRecord>(keys::inode(origin)));
+  if (!record || record->snapshots.saved_at >= snapshot.id) return false;
+  if (record->is_directory()) return is_unchanged_since(snapshot, origin);
+  return record->snapshots.bytes_at < snapshot.id && record->writers.empty() && !record->recovery;
+}
+
 Result<std::vector<SnapshotId>> Namespace::snapshots_sharing(InodeNumber inode) {
   MENDFS_TRY(const InodeRecord file, load_inode(state_, inode));
   MENDFS_TRY(const Cover cover, cover_of_bytes(state_, file));

@@ -13,12 +13,12 @@
 namespace mendfs::metaserver {
 namespace {
 
-constexpr std::string_view kCopiesName = "user.mendfs.copies";
-constexpr std::string_view kWriteMinName = "user.mendfs.write_min";
-constexpr std::string_view kBlockSizeName = "user.mendfs.block_size";
-constexpr std::string_view kStripeSizeName = "user.mendfs.stripe_size";
-constexpr std::string_view kAuditName = "user.mendfs.audit";
-constexpr std::string_view kWordsName = "user.mendfs.redundancy";
+using protocol::kAuditName;
+using protocol::kBlockSizeName;
+using protocol::kCopiesName;
+using protocol::kStripeSizeName;
+using protocol::kWordsName;
+using protocol::kWriteMinName;
 
 Error wrong(std::string message) { return {ErrorCode::InvalidArgument, std::move(message)}; }
 
@@ -107,11 +107,6 @@ Task<Result<StorageSetting>> RedundancyKeeper::set(InodeNumber folder, Wanted wa
   std::vector<InodeNumber> changed(1, folder);
   co_await leading_.feed.until_seen(outcome->index, SessionId{}, std::move(changed));
   co_return next;
-}
-
-bool RedundancyKeeper::is_attribute(std::string_view name) {
-  return name == kCopiesName || name == kWriteMinName || name == kBlockSizeName || name == kStripeSizeName ||
-         name == kAuditName || name == kWordsName;
 }
 
 Result<std::string> RedundancyKeeper::attribute(InodeNumber inode, std::string_view name) {

@@ -39,9 +39,7 @@ class RedundancyKeeper {
   };
   Task<Result<StorageSetting>> set(InodeNumber folder, Wanted wanted);
 
-  /// The same as extended attributes: user.mendfs.copies, .write_min, .block_size, .stripe_size and .audit, and
-  /// .redundancy in words.
-  static bool is_attribute(std::string_view name);
+  /// The same as extended attributes (protocol::is_storage_setting).
   Result<std::string> attribute(InodeNumber inode, std::string_view name);
   /// Whoever asks twice gets the same.
   Task<Result<Outcome>> set_attribute(protocol::SetXattrRequest request);

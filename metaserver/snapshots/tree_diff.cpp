@@ -113,21 +113,28 @@ Result<bool> TreeDiff::is_unchanged(const Folder& folder) {
   return names.is_unchanged_since(oldest_, before->origin);
 }
 
-/// Pairs the names of the two states, as far as both listings have come.
-Result<void> TreeDiff::read_more(Folder& folder) {
-  MENDFS_TRY(NamesRead before, page_of(subject_.names(), folder.before, folder.cookie));
-  MENDFS_TRY(NamesRead after, page_of(subject_.names(), folder.after, folder.cookie));
-  std::uint64_t until = UINT64_MAX;
-  for (const NamesRead* page : {&before, &after})
-    if (!page->end) until = std::min(until, page->next);
-  std::map<std::pair<std::uint64_t, std::string>, Pair> pairs;
-  for (protocol::Dentry& entry : before.entries) pairs[{entry.cookie, entry.name}].before = std::move(entry.attributes);
-  for (protocol::Dentry& entry : after.entries) pairs[{entry.cookie, entry.name}].after = std::move(entry.attributes);
-  for (auto& [place, pair] : pairs) {
-    if (place.first > until || place <= std::pair(folder.cookie + 1, folder.done_up_to)) continue;
-    pair.name = place.second;
-    folder.left.push_back(std::move(pair));
+Result<PairedNames> pair_names(Namespace& names, InodeNumber before, InodeNumber after, std::uint64_t cookie) {
+  MENDFS_TRY(NamesRead earlier, page_of(names, before, cookie));
+  MENDFS_TRY(NamesRead later, page_of(names, after, cookie));
+  PairedNames paired;
+  for (const NamesRead* page : {&earlier, &later})
+    if (!page->end) paired.until = std::min(paired.until, page->next);
+  for (NamesRead* page : {&earlier, &later}) {
+    for (protocol::Dentry& entry : page->entries) {
+      if (entry.cookie > paired.until) continue;
+      TreeDiff::Pair& pair = paired.pairs[{entry.cookie, entry.name}];
+      pair.name = std::move(entry.name);
+      (page == &earlier ? pair.before : pair.after) = std::move(entry.attributes);
+    }
   }
+  return paired;
+}
+
+Result<void> TreeDiff::read_more(Folder& folder) {
+  MENDFS_TRY(PairedNames paired, pair_names(subject_.names(), folder.before, folder.after, folder.cookie));
+  const std::uint64_t until = paired.until;
+  for (auto& [place, pair] : paired.pairs)
+    if (place > std::pair(folder.cookie + 1, folder.done_up_to)) folder.left.push_back(std::move(pair));
   MENDFS_ASSERT(!folder.is_read);
   folder.done_up_to.clear();
   folder.cookie = until;

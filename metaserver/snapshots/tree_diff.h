@@ -3,6 +3,7 @@
 #pragma once
 
 #include <deque>
+#include <map>
 #include <optional>
 #include <string>
 #include <utility>
@@ -65,5 +66,12 @@ class TreeDiff {
   std::string cursor_;
   std::uint64_t passed_over_ = 0;
 };
+
+struct PairedNames {
+  std::map<std::pair<std::uint64_t, std::string>, TreeDiff::Pair> pairs;  // by cookie and name
+  std::uint64_t until = UINT64_MAX;  // the cookie to go on with; UINT64_MAX: these are the last
+};
+/// Pairs the next names above `cookie` of two directories. A directory that is 0 has none.
+Result<PairedNames> pair_names(Namespace& names, InodeNumber before, InodeNumber after, std::uint64_t cookie);
 
 }  // namespace mendfs::metaserver

@@ -128,7 +128,7 @@ TEST_CASE_METHOD(Held, "to accept a restore frees no held snapshot", "[holds]") 
   cluster.start(cluster.meta());
   filesystem = mount(cluster.new_client());
   const std::string refusal = refusal_of("checkpoint.accept");
-  REQUIRE_THAT(refusal, Contains("would free a held snapshot"));
+  REQUIRE_THAT(refusal, Contains("may free a held snapshot"));
   SECTION("so the way back has it") {
     world.run_for(1min);
     restore(saved);

@@ -54,9 +54,9 @@ Task<std::vector<std::optional<protocol::MapReply>>> Holes::ask_all(protocol::Ma
   co_return co_await all_of(loop_, std::move(questions));
 }
 
-Task<Result<DataMap>> Holes::map_top(std::shared_ptr<Handle> handle, std::uint64_t offset) {
-  protocol::MapRequest request{handle->file->ref(), hole_unit_before(offset) / handle->file->layout().block_size, true};
-  request.file.below.clear();
+Task<Result<DataMap>> Holes::map_layers(protocol::FileRef file, std::size_t layer_count, std::uint64_t offset) {
+  protocol::MapRequest request{file, hole_unit_before(offset) / file.layout.block_size, true};
+  request.file.below.resize(std::min(file.below.size(), layer_count - 1));
   co_return co_await map_surely(std::move(request));
 }
 

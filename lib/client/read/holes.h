@@ -29,7 +29,7 @@ class Holes {
   // As in Filesystem.
   Task<std::uint64_t> used_size(protocol::Attributes attributes);
   Task<Result<std::optional<std::uint64_t>>> seek(std::shared_ptr<Handle> handle, std::uint64_t offset, SeekTo what);
-  Task<Result<DataMap>> map_top(std::shared_ptr<Handle> handle, std::uint64_t offset);
+  Task<Result<DataMap>> map_layers(protocol::FileRef file, std::size_t layer_count, std::uint64_t offset);
   Task<Result<DataMap>> map_stored(std::shared_ptr<Handle> handle, std::uint64_t offset);
 
  private:

@@ -9,10 +9,13 @@
 
 #include "base/error.h"
 #include "block/types.h"
+#include "protocol/common/chained_frames.h"
 #include "protocol/common/level.h"
 #include "protocol/control/state_piece.h"
 
 namespace mendfs::protocol {
+
+constexpr std::string_view kExportMagic = "mendfs metadata export\n";
 
 struct ExportHead {
   Level level = level_in_use();  // no record in it is newer
@@ -38,9 +41,7 @@ class ExportWriter {
   std::string end();
 
  private:
-  std::string frame(const std::string& body);
-
-  Digest chain_{};
+  FrameChainWriter frames_;
   Level level_ = kPromisedLevel;
 };
 
@@ -62,11 +63,8 @@ class ExportReader {
  private:
   Result<void> take_body(std::string_view body, StatePiece& entries);
 
-  std::string pending_;
-  std::uint64_t offset_ = 0;  // of `pending_` in the file
-  Digest chain_{};
+  FrameChainReader frames_{kExportMagic, "export"};
   std::optional<ExportHead> head_;
-  bool has_ended_ = false;
 };
 
 }  // namespace mendfs::protocol

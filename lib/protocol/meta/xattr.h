@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "block/types.h"
@@ -11,6 +12,30 @@
 namespace mendfs::protocol {
 
 constexpr std::size_t kXattrValueSizeMax = 65536;
+
+// These are not stored. They show or set how a file's bytes are kept (docs/using/copies.md).
+constexpr std::string_view kCopiesName = "user.mendfs.copies";
+constexpr std::string_view kWriteMinName = "user.mendfs.write_min";
+constexpr std::string_view kBlockSizeName = "user.mendfs.block_size";
+constexpr std::string_view kStripeSizeName = "user.mendfs.stripe_size";
+constexpr std::string_view kAuditName = "user.mendfs.audit";
+constexpr std::string_view kWordsName = "user.mendfs.redundancy";
+
+constexpr bool is_storage_setting(std::string_view name) {
+  return name == kCopiesName || name == kWriteMinName || name == kBlockSizeName || name == kStripeSizeName ||
+         name == kAuditName || name == kWordsName;
+}
+
+struct Xattr {
+  std::string name;
+  std::string value;
+  bool operator==(const Xattr&) const = default;
+  template <class V>
+  void fields(V& v) {
+    v("name", name);
+    v("value", value);
+  }
+};
 
 struct SetXattrRequest {
   static constexpr const char* kMethod = "fs.setxattr";

@@ -10,6 +10,7 @@
 #include "metaserver/namespace/records/hold.h"
 #include "metaserver/namespace/records/inode_record.h"
 #include "protocol/meta/folder.h"
+#include "protocol/meta/xattr.h"
 
 namespace mendfs::metaserver {
 
@@ -96,16 +97,7 @@ struct SavedRecord {
   }
 };
 
-struct NamedValue {
-  std::string name;
-  std::string value;
-  bool operator==(const NamedValue&) const = default;
-  template <class V>
-  void fields(V& v) {
-    v("name", name);
-    v("value", value);
-  }
-};
+using NamedValue = protocol::Xattr;
 
 struct SavedInode {
   std::string record;  // a packed InodeRecord. Where that has its bytes says nothing

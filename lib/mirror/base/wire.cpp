@@ -1,0 +1,102 @@
+#include "mirror/base/wire.h"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "base/text.h"
+#include "env/future.h"
+
+namespace mendfs::mirror {
+namespace {
+
+constexpr std::size_t kFrameFullAt = 256u << 10;
+constexpr Duration kFrameWaitsMax = std::chrono::milliseconds(200);
+/// Under a limit, a second's bytes go in so many writes.
+constexpr std::uint64_t kWritesPerSecond = 20;
+constexpr std::size_t kFailureSizeMax = 8192;
+
+Error about_stream(const Error& error) { return {error.code, "the stream cannot be used: " + error.message}; }
+
+}  // namespace
+
+Error Wire::out_of_turn() {
+  return about_stream({ErrorCode::Corruption, "it has a record that does not belong there"});
+}
+
+Task<Result<bool>> Wire::read_more() {
+  MENDFS_CO_TRY(const std::string bytes, co_await pipe_.read());
+  byte_count_ += bytes.size();
+  const Result<void> fed = bytes.empty() ? reader_.finish() : reader_.feed(bytes, arrived_);
+  if (!fed.ok()) co_return about_stream(fed.error());
+  co_return !bytes.empty();
+}
+
+Task<Result<Record>> Wire::next() {
+  for (;;) {
+    while (arrived_.empty()) {
+      MENDFS_CO_TRY(const bool goes_on, co_await read_more());
+      if (!goes_on) co_return about_stream({ErrorCode::Corruption, "it ends too early"});
+    }
+    Record record = std::move(arrived_.front());
+    arrived_.pop_front();
+    watch(record);
+    if (const Failure* const failure = std::get_if<Failure>(&record))
+      co_return Error{ErrorCode::Interrupted, as_one_line(failure->message.substr(0, kFailureSizeMax))};
+    if (!std::holds_alternative<Total>(record)) co_return record;
+  }
+}
+
+Task<Result<void>> Wire::expect_end() {
+  for (bool goes_on = true; goes_on && arrived_.empty();) {
+    MENDFS_CO_TRY(goes_on, co_await read_more());
+  }
+  if (!arrived_.empty()) co_return out_of_turn();
+  co_return Result<void>();
+}
+
+Task<Result<void>> Wire::put(Record record) {
+  watch(record);
+  writer_.add(record);
+  if (writer_.waiting_size() < kFrameFullAt && loop_.now() < written_at_ + kFrameWaitsMax) co_return Result<void>();
+  co_return co_await write(writer_.take());
+}
+
+Task<Result<void>> Wire::put_now(Record record) {
+  watch(record);
+  writer_.add(record);
+  return write(writer_.take());
+}
+
+Task<Result<void>> Wire::end() { return write(writer_.end()); }
+
+Task<Result<void>> Wire::write(std::string bytes) {
+  const std::size_t most = bytes_per_second_ == 0 ? bytes.size() : bytes_per_second_ / kWritesPerSecond + 1;
+  for (std::size_t done = 0; done < bytes.size(); done += most) {
+    std::string part = bytes.substr(done, most);
+    byte_count_ += part.size();
+    if (bytes_per_second_ != 0) {
+      if (loop_.now() < may_write_at_) co_await sleep_until(loop_, may_write_at_);
+      const Duration takes(static_cast<std::int64_t>(part.size() * 1'000'000'000 / bytes_per_second_));
+      may_write_at_ = std::max<Time>(may_write_at_, loop_.now() - kFrameWaitsMax) + takes;
+    }
+    Result<void> written = co_await pipe_.write(std::move(part));
+    is_broken_ = !written.ok();
+    if (is_broken_) co_return written;
+  }
+  written_at_ = loop_.now();
+  co_return Result<void>();
+}
+
+Task<Error> Wire::fail(Error error) {
+  if (error.code == ErrorCode::Interrupted) co_return error;
+  if (!is_broken_) {
+    Record failure = Failure{error.message};
+    (void)co_await put_now(std::move(failure));
+    co_return error;
+  }
+  const Result<Record> last = co_await next();
+  co_return last.code() == ErrorCode::Interrupted ? last.error() : error;
+}
+
+}  // namespace mendfs::mirror

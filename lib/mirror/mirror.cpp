@@ -1,0 +1,208 @@
+#include "mirror/mirror.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "mirror/receive/checker.h"
+#include "mirror/receive/receiver.h"
+#include "mirror/send/sender.h"
+
+namespace mendfs::mirror {
+namespace {
+
+constexpr const char* kMirrorPrefix = "mirror-";
+/// The source keeps so many of the snapshots that the target has. The older one serves if the target loses the newer.
+constexpr std::size_t kBasesKept = 2;
+/// One that was begun, a new one, its check, and one more for what that has found.
+constexpr std::size_t kStreamsMax = 4;
+
+/// A held one stays.
+Task<Result<void>> drop_unless_held(Folder& folder, std::string name) {
+  const Result<void> dropped = co_await folder.drop(std::move(name));
+  co_return dropped.code() == ErrorCode::Refused ? Result<void>() : dropped;
+}
+
+class SourceEnd {
+ public:
+  SourceEnd(Folder& folder, Wire& wire, Wishes wishes) : folder_(folder), wire_(wire), wishes_(wishes) {}
+
+  Task<Result<std::vector<Report>>> run() {
+    MENDFS_CO_TRY_VOID(co_await read_offer());
+    if (std::optional<Sending> rest = rest_of_begun()) MENDFS_CO_TRY_VOID(co_await send_one(std::move(*rest)));
+    MENDFS_CO_TRY(Snapshot sent, co_await send_new(PathSet()));
+    if (wishes_.verify) {
+      Sending check{std::move(sent)};
+      check.is_check = true;
+      MENDFS_CO_TRY_VOID(co_await send_one(std::move(check)));
+      // Later snapshots would be built on what is wrong.
+      if (!reports_.back().differing.empty()) MENDFS_CO_TRY_VOID(co_await send_new(PathSet(reports_.back().differing)));
+    }
+    MENDFS_CO_TRY_VOID(co_await wire_.put_now(End()));
+    co_return std::move(reports_);
+  }
+
+ private:
+  std::string suffix() const { return fmt::format("-{:08x}", offer_.target); }
+
+  /// Also deletes the snapshots that were taken for this target, and are of no more use.
+  Task<Result<void>> read_offer() {
+    MENDFS_CO_TRY(offer_, co_await wire_.expect<Offer>());
+    MENDFS_CO_TRY(own_, co_await folder_.snapshots());
+    std::erase_if(offer_.snapshots, [&](const Offer::Snapshot& one) { return with_key(own_, one.key) == nullptr; });
+    std::vector<SnapshotKey> kept;
+    for (auto one = offer_.snapshots.rbegin(); one != offer_.snapshots.rend() && kept.size() < kBasesKept; ++one)
+      kept.push_back(one->key);
+    if (offer_.begun) kept.push_back(offer_.begun->key);
+    if (offer_.begun && offer_.begun->base) kept.push_back(*offer_.begun->base);
+    for (const Snapshot& one : own_) {
+      const bool is_own = one.name.starts_with(kMirrorPrefix) && one.name.ends_with(suffix()) && !one.arrival;
+      if (is_own && !one.is_inherited && std::ranges::count(kept, one.key) == 0)
+        MENDFS_CO_TRY_VOID(co_await drop_unless_held(folder_, one.name));
+    }
+    co_return Result<void>();
+  }
+
+  void set_base(Sending& sending, const SnapshotKey& key) const {
+    const auto offered = std::ranges::find(offer_.snapshots, key, &Offer::Snapshot::key);
+    if (offered == offer_.snapshots.end()) return;
+    sending.base = *with_key(own_, key);
+    sending.whole.add_all(offered->lacking);
+  }
+
+  std::optional<Sending> rest_of_begun() const {
+    const Snapshot* const snapshot = offer_.begun ? with_key(own_, offer_.begun->key) : nullptr;
+    if (snapshot == nullptr) return std::nullopt;
+    Sending sending{*snapshot};
+    if (offer_.begun->base) set_base(sending, *offer_.begun->base);
+    if (offer_.begun->base && !sending.base) return std::nullopt;
+    sending.whole.add_all(offer_.begun->whole);
+    sending.from = offer_.begun->position;
+    return sending;
+  }
+
+  Task<Result<Snapshot>> send_new(PathSet whole) {
+    MENDFS_CO_TRY(Snapshot snapshot, co_await folder_.take_new(kMirrorPrefix, suffix()));
+    Sending sending{snapshot};
+    sending.whole = std::move(whole);
+    if (!offer_.snapshots.empty()) set_base(sending, offer_.snapshots.back().key);
+    MENDFS_CO_TRY_VOID(co_await send_one(std::move(sending)));
+    co_return snapshot;
+  }
+
+  Task<Result<void>> send_one(Sending sending) {
+    sending.wants_total = wishes_.wants_total;
+    MENDFS_CO_TRY_VOID(co_await send_stream(folder_, wire_, std::move(sending)));
+    MENDFS_CO_TRY(Report report, co_await wire_.expect<Report>());
+    reports_.push_back(std::move(report));
+    co_return co_await read_offer();
+  }
+
+  Folder& folder_;
+  Wire& wire_;
+  const Wishes wishes_;
+  Offer offer_;  // only with the snapshots that both ends have
+  std::vector<Snapshot> own_;
+  std::vector<Report> reports_;
+};
+
+Task<Result<void>> drop_oldest(Folder& folder, std::uint32_t keep) {
+  MENDFS_CO_TRY(std::vector<Snapshot> all, co_await folder.snapshots());
+  std::erase_if(all, [](const Snapshot& one) { return !one.arrival || !one.arrival->is_mirrored; });
+  all.resize(all.size() - std::min<std::size_t>(all.size(), std::max(keep, 1U)));
+  for (const Snapshot& one : all) MENDFS_CO_TRY_VOID(co_await drop_unless_held(folder, one.name));
+  co_return Result<void>();
+}
+
+Task<Result<std::vector<Report>>> run_target(Folder& folder, Wire& wire, Wishes wishes) {
+  MENDFS_CO_TRY_VOID(co_await folder.lock());
+  Receiver receiver(folder, wire, Receiver::Source::Mirror, wishes);
+  MENDFS_CO_TRY_VOID(co_await receiver.recover());
+  std::vector<Report> reports;
+  for (;;) {
+    MENDFS_CO_TRY(Offer offer, co_await receiver.offer());
+    MENDFS_CO_TRY_VOID(co_await wire.put_now(std::move(offer)));
+    MENDFS_CO_TRY(Record first, co_await wire.next());
+    if (std::holds_alternative<End>(first) && !reports.empty()) break;
+    Head* const head = std::get_if<Head>(&first);
+    if (head == nullptr || reports.size() == kStreamsMax) co_return Wire::out_of_turn();
+    Task<Result<Report>> taking = head->is_check ? check_stream(folder, wire, *head) : receiver.receive(*head);
+    MENDFS_CO_TRY(Report report, co_await std::move(taking));
+    if (report.was_there) co_return Wire::out_of_turn();
+    reports.push_back(report);
+    MENDFS_CO_TRY_VOID(co_await wire.put(std::move(report)));
+  }
+  MENDFS_CO_TRY_VOID(co_await drop_oldest(folder, wishes.keep));
+  co_return reports;
+}
+
+Task<Result<std::vector<Report>>> run_role(Loop& loop, client::Filesystem& files, Wire& wire, Hello own) {
+  const auto if_missing = own.is_source ? Folder::IfMissing::Fail : Folder::IfMissing::Make;
+  MENDFS_CO_TRY(Folder folder, co_await Folder::open(loop, files, own.path, if_missing));
+  if (!own.is_source) {
+    MENDFS_CO_TRY(std::vector<Report> reports, co_await run_target(folder, wire, own.wishes));
+    MENDFS_CO_TRY_VOID(co_await wire.put_now(End()));
+    co_return reports;
+  }
+  wire.limit(own.wishes.bytes_per_second);
+  SourceEnd source(folder, wire, own.wishes);
+  MENDFS_CO_TRY(std::vector<Report> reports, co_await source.run());
+  MENDFS_CO_TRY_VOID(co_await wire.expect<End>());
+  co_return reports;
+}
+
+Task<Result<Report>> send_named(Folder& folder, Wire& wire, Wishes wishes, std::string snapshot, std::string since) {
+  Sending sending;
+  MENDFS_CO_TRY(sending.snapshot, co_await folder.snapshot(std::move(snapshot)));
+  if (!since.empty()) {
+    MENDFS_CO_TRY(sending.base, co_await folder.snapshot(std::move(since)));
+    MENDFS_CO_TRY(const SeenFile earlier, co_await see_inode(folder.files(), sending.base->top));
+    MENDFS_CO_TRY(const SeenFile later, co_await see_inode(folder.files(), sending.snapshot.top));
+    if (earlier.attributes.change >= later.attributes.change)
+      co_return Error{ErrorCode::InvalidArgument, "--since names a snapshot that is older than the one that is sent"};
+  }
+  sending.wants_total = wishes.wants_total;
+  wire.limit(wishes.bytes_per_second);
+  MENDFS_CO_TRY(Report report, co_await send_stream(folder, wire, std::move(sending)));
+  MENDFS_CO_TRY_VOID(co_await wire.end());
+  co_return report;
+}
+
+}  // namespace
+
+Task<Result<std::vector<Report>>> run_end(Loop& loop, client::Filesystem& files, Wire& wire, Hello own) {
+  Result<std::vector<Report>> reports = co_await run_role(loop, files, wire, std::move(own));
+  if (reports.ok()) co_return reports;
+  co_return co_await wire.fail(reports.error());
+}
+
+Task<Result<Report>> send(Loop& loop, client::Filesystem& files, Wire& wire, Hello own, std::string snapshot,
+                          std::string since) {
+  MENDFS_CO_TRY(Folder folder, co_await Folder::open(loop, files, own.path, Folder::IfMissing::Fail));
+  co_return co_await send_named(folder, wire, own.wishes, std::move(snapshot), std::move(since));
+}
+
+Task<Result<Report>> receive(Loop& loop, client::Filesystem& files, Wire& wire, Hello own) {
+  MENDFS_CO_TRY(Head head, co_await wire.expect<Head>());
+  if (head.is_check) co_return Wire::out_of_turn();
+  const auto if_missing = head.base ? Folder::IfMissing::Fail : Folder::IfMissing::Make;
+  MENDFS_CO_TRY(Folder folder, co_await Folder::open(loop, files, own.path, if_missing));
+  MENDFS_CO_TRY_VOID(co_await folder.lock());
+  Receiver receiver(folder, wire, Receiver::Source::File, own.wishes);
+  MENDFS_CO_TRY_VOID(co_await receiver.recover());
+  co_return co_await receiver.receive(std::move(head));
+}
+
+Task<Result<RolledBack>> rollback(Loop& loop, client::Filesystem& files, std::string path, std::string snapshot,
+                                  std::function<void(const std::string&)> on_saved) {
+  MENDFS_CO_TRY(Folder folder, co_await Folder::open(loop, files, std::move(path), Folder::IfMissing::Fail));
+  MENDFS_CO_TRY(Snapshot to, co_await folder.snapshot(std::move(snapshot)));
+  MENDFS_CO_TRY_VOID(co_await folder.lock());
+  MENDFS_CO_TRY_VOID(co_await check_rollback(folder, to.top));
+  MENDFS_CO_TRY(Snapshot present, co_await folder.take_new("before-rollback-"));
+  on_saved(present.name);
+  co_return co_await roll_back(folder, std::move(present), std::move(to));
+}
+
+}  // namespace mendfs::mirror

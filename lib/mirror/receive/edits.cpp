@@ -1,0 +1,130 @@
+#include "mirror/receive/edits.h"
+
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "env/future.h"
+#include "protocol/meta/mode.h"
+
+namespace mendfs::mirror {
+namespace {
+
+constexpr std::uint32_t kNamesRemovedAtOnce = 256;
+
+Task<Result<void>> remove_one(client::Filesystem& files, InodeNumber parent, std::string name, bool is_directory,
+                              Removal removal) {
+  protocol::RemoveRequest request;
+  request.parent = parent;
+  request.name = name;
+  request.directory = is_directory;
+  request.is_final = removal == Removal::Final;
+  const Result<void> removed = co_await files.remove(std::move(request));
+  if (removed.ok() || removed.code() == ErrorCode::NotFound) co_return Result<void>();
+  co_return Error{removed.code(), name + " cannot be removed: " + removed.error().message};
+}
+
+protocol::SetAttributesRequest times_request(InodeNumber inode, std::int64_t mtime) {
+  protocol::SetAttributesRequest request;
+  request.inode = inode;
+  request.atime = request.mtime = protocol::TimeChange{false, mtime};
+  return request;
+}
+
+}  // namespace
+
+protocol::MakeRequest make_request(InodeNumber parent, std::string name, const FileState& state) {
+  protocol::MakeRequest request;
+  request.parent = parent;
+  request.name = std::move(name);
+  request.mode = state.mode & (S_IFMT | S_IRWXU);
+  request.rdev = state.rdev;
+  request.uid = state.uid;
+  request.gid = state.gid;
+  request.symlink_target = state.symlink_target;
+  return request;
+}
+
+Task<Result<void>> set_state(client::Filesystem& files, InodeNumber inode, FileState present, FileState wanted) {
+  // The owner comes first, as a new one takes privileges away.
+  if (present.uid != wanted.uid || present.gid != wanted.gid) {
+    protocol::SetAttributesRequest owner;
+    owner.inode = inode;
+    owner.uid = wanted.uid;
+    owner.gid = wanted.gid;
+    MENDFS_CO_TRY_VOID(co_await files.set_attributes(std::move(owner)));
+    if (!S_ISDIR(wanted.mode))
+      std::erase_if(present.xattrs, [](const protocol::Xattr& one) { return one.name == protocol::kCapabilityName; });
+  }
+  for (const protocol::Xattr& old : present.xattrs) {
+    if (std::ranges::count(wanted.xattrs, old) > 0) continue;
+    const Result<void> removed = co_await files.remove_xattr(inode, old.name);
+    if (!removed.ok() && removed.code() != ErrorCode::NoAttribute) co_return removed;
+  }
+  for (protocol::Xattr& xattr : wanted.xattrs) {
+    if (std::ranges::count(present.xattrs, xattr) > 0) continue;
+    protocol::SetXattrRequest request;
+    request.inode = inode;
+    request.name = std::move(xattr.name);
+    request.value = std::move(xattr.value);
+    MENDFS_CO_TRY_VOID(co_await files.set_xattr(std::move(request)));
+  }
+  protocol::SetAttributesRequest rest = times_request(inode, wanted.mtime);
+  rest.mode = wanted.mode & ALLPERMS;
+  MENDFS_CO_TRY_VOID(co_await files.set_attributes(std::move(rest)));
+  co_return Result<void>();
+}
+
+Task<Result<void>> set_mtime(client::Filesystem& files, InodeNumber inode, std::int64_t mtime) {
+  MENDFS_CO_TRY_VOID(co_await files.set_attributes(times_request(inode, mtime)));
+  co_return Result<void>();
+}
+
+Task<Result<void>> link_as(client::Filesystem& files, InodeNumber inode, InodeNumber parent, std::string name) {
+  protocol::LinkRequest request;
+  request.inode = inode;
+  request.parent = parent;
+  request.name = std::move(name);
+  MENDFS_CO_TRY_VOID(co_await files.link(std::move(request)));
+  co_return Result<void>();
+}
+
+Task<Result<void>> empty_directory(Folder& folder, InodeNumber directory, Removal removal) {
+  client::Filesystem& files = folder.files();
+  struct Doomed {
+    InodeNumber inode = 0;
+    InodeNumber parent = 0;
+    std::string name;
+  };
+  std::vector<Doomed> stack(1);
+  stack.back().inode = directory;
+  while (!stack.empty()) {
+    const Doomed last = stack.back();
+    MENDFS_CO_TRY(const protocol::ReadDirectoryReply page,
+                  co_await files.read_directory(last.inode, 0, kNamesRemovedAtOnce));
+    std::vector<Task<Result<void>>> removals;
+    for (const protocol::Dentry& entry : page.entries) {
+      if (S_ISDIR(entry.attributes.mode))
+        stack.push_back({entry.attributes.inode, last.inode, entry.name});
+      else
+        removals.push_back(remove_one(files, last.inode, entry.name, false, removal));
+    }
+    if (page.entries.empty()) stack.pop_back();
+    if (page.entries.empty() && !stack.empty())
+      removals.push_back(remove_one(files, last.parent, last.name, true, removal));
+    const std::vector<Result<void>> results = co_await all_of(folder.loop(), std::move(removals));
+    for (const Result<void>& result : results) MENDFS_CO_TRY_VOID(result);
+  }
+  co_return Result<void>();
+}
+
+Task<Result<void>> remove_tree(Folder& folder, InodeNumber parent, std::string name, MaybeFile found, Removal removal) {
+  if (!found) co_return Result<void>();
+  const InodeNumber directory = as_directory(found);
+  if (directory != 0) MENDFS_CO_TRY_VOID(co_await empty_directory(folder, directory, removal));
+  co_return co_await remove_one(folder.files(), parent, std::move(name), directory != 0, removal);
+}
+
+}  // namespace mendfs::mirror

@@ -1,0 +1,23 @@
+// Single changes of the folder that receives. Each may be done twice. Loop thread only.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "mirror/base/folder.h"
+
+namespace mendfs::mirror {
+
+enum class Removal { Final, ToTrash };
+
+/// Makes an inode of that type and owner. Until set_state(), only its owner may use it.
+protocol::MakeRequest make_request(InodeNumber parent, std::string name, const FileState& state);
+/// `present` is what the inode has now. The size is left alone.
+Task<Result<void>> set_state(client::Filesystem& files, InodeNumber inode, FileState present, FileState wanted);
+Task<Result<void>> set_mtime(client::Filesystem& files, InodeNumber inode, std::int64_t mtime);
+Task<Result<void>> link_as(client::Filesystem& files, InodeNumber inode, InodeNumber parent, std::string name);
+Task<Result<void>> empty_directory(Folder& folder, InodeNumber directory, Removal removal);
+/// Removes what `found` says that the name leads to, with all below it.
+Task<Result<void>> remove_tree(Folder& folder, InodeNumber parent, std::string name, MaybeFile found, Removal removal);
+
+}  // namespace mendfs::mirror

@@ -1,0 +1,42 @@
+#include "mirror/receive/folder_checks.h"
+
+#include <chrono>
+#include <utility>
+
+#include "env/future.h"
+#include "mirror/base/change_walk.h"
+#include "mirror/receive/applier.h"
+#include "protocol/common/timing.h"
+
+namespace mendfs::mirror {
+
+Task<Result<std::optional<std::string>>> find_change(Folder& folder, InodeNumber base) {
+  ChangeWalk walk(folder.files(), base, folder.inode());
+  for (;;) {
+    MENDFS_CO_TRY(std::optional<Step> step, co_await walk.next());
+    if (!step) co_return std::optional<std::string>();
+    // A folder is named only if nothing in it is.
+    if (step->kind == Step::Kind::Enter || (base == 0 && step->path.empty())) continue;
+    if (step->has_other_state() || (step->kind == Step::Kind::File && !have_same_bytes(*step->before, *step->after)))
+      co_return std::optional(std::move(step->path));
+  }
+}
+
+Task<Result<bool>> has_sum(Folder& folder, InodeNumber base, InodeNumber top, std::uint64_t sum) {
+  const Time deadline = folder.loop().now() + 3 * timing::kSessionLease;
+  ChangeWalk walk(folder.files(), base, top);
+  for (;;) {
+    MENDFS_CO_TRY(std::optional<Step> step, co_await walk.next());
+    if (!step) co_return sum == 0;
+    // The close of a file is reported a little later.
+    while (step->after && step->after->was_open) {
+      if (protocol::is_in_snapshot(top) || folder.loop().now() >= deadline) co_return false;
+      co_await sleep_for(folder.loop(), timing::kUnmarkAfter);
+      MENDFS_CO_TRY(step->after, co_await see_inode(folder.files(), step->after->origin));
+    }
+    if (step->kind == Step::Kind::Enter || !step->has_other_state()) continue;
+    sum -= weigh_change(step->path, step->after ? std::optional(state_of(*step->after)) : std::nullopt);
+  }
+}
+
+}  // namespace mendfs::mirror

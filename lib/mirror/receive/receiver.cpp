@@ -1,0 +1,257 @@
+#include "mirror/receive/receiver.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "env/future.h"
+#include "mirror/receive/folder_checks.h"
+#include "mirror/receive/rollback.h"
+#include "protocol/common/timing.h"
+
+namespace mendfs::mirror {
+namespace {
+
+using Stage = ProgressNote::Stage;
+
+constexpr Duration kSaveProgressEvery = std::chrono::seconds(4);
+/// A rollback makes new inodes. So the run after it is measured against a snapshot of its own.
+constexpr const char* kOwnBaseName = "mend-base";
+
+std::string links_name_of(const SnapshotKey& key) { return fmt::format(".mend-links-{:x}", key.id); }
+
+Error refusal(const Folder& folder, const std::string& why) { return {ErrorCode::Refused, folder.path() + ": " + why}; }
+
+}  // namespace
+
+Task<Result<std::optional<ProgressNote>>> Receiver::read_note() {
+  const Result<std::string> packed = co_await folder_.files().get_xattr(folder_.inode(), std::string(kProgressName));
+  if (packed.code() == ErrorCode::NoAttribute) co_return std::optional<ProgressNote>();
+  if (!packed.ok()) co_return packed.error();
+  // Without it, the folder is compared with its base.
+  Result<ProgressNote> note = unpack<ProgressNote>(*packed);
+  co_return note.ok() ? std::optional(std::move(*note)) : std::nullopt;
+}
+
+Task<Result<void>> Receiver::set_xattr(std::string name, std::optional<std::string> value) {
+  if (!value) {
+    const Result<void> removed = co_await folder_.files().remove_xattr(folder_.inode(), std::move(name));
+    co_return removed.code() == ErrorCode::NoAttribute ? Result<void>() : removed;
+  }
+  protocol::SetXattrRequest request;
+  request.inode = folder_.inode();
+  request.name = std::move(name);
+  request.value = std::move(*value);
+  co_return co_await folder_.files().set_xattr(std::move(request));
+}
+
+Task<Result<InodeNumber>> Receiver::top_of(std::string snapshot) {
+  if (snapshot.empty()) co_return InodeNumber{0};
+  MENDFS_CO_TRY(const Snapshot found, co_await folder_.snapshot(std::move(snapshot)));
+  co_return found.top;
+}
+
+Task<Result<void>> Receiver::recover() {
+  MENDFS_CO_TRY(std::optional<ProgressNote> note, co_await read_note());
+  if (!note || note->stage != Stage::Applied) co_return Result<void>();
+  const Result<void> finished = co_await finish(std::move(*note));
+  // Then the next stream is refused, or it is forced.
+  co_return finished.code() == ErrorCode::Refused ? Result<void>() : finished;
+}
+
+Task<Result<bool>> Receiver::can_go_on(ProgressNote note) {
+  std::string path;
+  for (const Place& place : note.position.places) path += "/" + place.name;
+  // The metaserver sets the size and the mtime of a dead writer's file. That must not come after this run's.
+  for (const Time deadline = folder_.loop().now() + 3 * timing::kSessionLease; folder_.loop().now() < deadline;) {
+    MENDFS_CO_TRY(const MaybeFile file, co_await find_below(folder_.files(), folder_.inode(), path));
+    if (!file || file->origin != note.written_inode) break;
+    if (!file->was_open) co_return true;
+    co_await sleep_for(folder_.loop(), timing::kSessionLookEvery);
+  }
+  co_return false;
+}
+
+Task<Result<Offer>> Receiver::offer() {
+  Offer offer;
+  offer.target = folder_.tag();
+  MENDFS_CO_TRY(const std::vector<Snapshot> all, co_await folder_.snapshots());
+  for (const Snapshot& snapshot : all) offer.snapshots.push_back({snapshot.key, snapshot.lacking()});
+  MENDFS_CO_TRY(std::optional<ProgressNote> note, co_await read_note());
+  const bool has_base =
+      note && (note->base_name.empty() || std::ranges::count(all, note->base_name, &Snapshot::name) > 0);
+  if (has_base && note->stage == Stage::Applying) {
+    offer.begun = Offer::Begun{note->arrival.key, note->base, note->whole, note->position};
+    if (note->position.offset > 0) {
+      MENDFS_CO_TRY(const bool goes_on, co_await can_go_on(std::move(*note)));
+      if (!goes_on) offer.begun->position.offset = 0;
+    }
+  }
+  offered_ = offer.begun;
+  co_return offer;
+}
+
+Task<Result<std::string>> Receiver::return_to(std::optional<Snapshot> base, Report& report) {
+  MENDFS_CO_TRY(const std::optional<std::string> changed, co_await find_change(folder_, base ? base->top : 0));
+  if (!changed) co_return base ? base->name : std::string();
+  if (!wishes_.force) {
+    const std::string what = folder_.path() + *changed;
+    const std::string why =
+        base ? fmt::format("it has changed since the snapshot {}, as in {}", base->name, what)
+             : fmt::format("it is not empty, as it has {}, and it has no snapshot in common with the source", what);
+    co_return refusal(folder_, why + ". With --force, it is saved in a snapshot and then replaced");
+  }
+  MENDFS_CO_TRY_VOID(co_await check_rollback(folder_, base ? base->top : 0));
+  MENDFS_CO_TRY(Snapshot present, co_await folder_.take_new("before-receive-"));
+  report.saved_in = present.name;
+  if (!base) co_return std::string();
+  MENDFS_CO_TRY_VOID(co_await roll_back(folder_, std::move(present), std::move(*base)));
+  MENDFS_CO_TRY_VOID(co_await folder_.drop(kOwnBaseName));
+  MENDFS_CO_TRY(const Snapshot own, co_await folder_.take(kOwnBaseName));
+  co_return own.name;
+}
+
+Task<Result<ProgressNote>> Receiver::prepare(Head head, std::vector<Snapshot> all, Report& report) {
+  const auto has_name = [&](const Snapshot& one) { return one.name == head.name && !one.is_inherited; };
+  if (std::ranges::any_of(all, has_name) || head.name == kOwnBaseName)
+    co_return refusal(folder_, fmt::format("it has another snapshot named {}. Use another folder", head.name));
+  const Snapshot* const base = with_key(all, head.base);
+  if (head.base && base == nullptr)
+    co_return refusal(
+        folder_,
+        fmt::format("the stream has the changes since {}, which it lacks. Receive that one first", head.base_name));
+  MENDFS_CO_TRY(const std::optional<ProgressNote> old, co_await read_note());
+  const bool is_begun = old && old->stage == Stage::Applying && old->arrival.key == head.key &&
+                        old->base == head.base &&
+                        (old->base_name.empty() || std::ranges::count(all, old->base_name, &Snapshot::name) > 0);
+  if (head.is_resumed && (!is_begun || !offered_)) co_return Wire::out_of_turn();
+  ProgressNote note = head.is_resumed ? *old : ProgressNote();
+  if (head.is_resumed) {
+    note.position = offered_->position;
+  } else {
+    PathSet lacking(head.lacking);
+    const PathSet whole(head.whole);
+    for (const std::string& path : base != nullptr ? base->lacking() : std::vector<std::string>())
+      if (!whole.contains(path)) lacking.add(path);
+    note.arrival = {head.key, head.name, head.time, false, 0, lacking.paths()};
+    note.base = head.base;
+    note.whole = whole.paths();
+    if (is_begun && !wishes_.force) {
+      note.base_name = old->base_name;
+    } else {
+      std::optional<Snapshot> wanted = base != nullptr ? std::optional(*base) : std::nullopt;
+      MENDFS_CO_TRY(note.base_name, co_await return_to(std::move(wanted), report));
+    }
+  }
+  note.arrival.is_mirrored = source_ == Source::Mirror;
+  note.arrival.every = wishes_.every;
+  note.hold = wishes_.hold;
+  MENDFS_CO_TRY_VOID(co_await set_xattr(std::string(protocol::kArrivalName), std::nullopt));
+  MENDFS_CO_TRY_VOID(co_await set_xattr(std::string(kProgressName), pack(note, kStreamLevel)));
+  MENDFS_CO_TRY_VOID(co_await folder_.files().sync_all());
+  co_return note;
+}
+
+Task<Result<Report>> Receiver::receive(Head head) {
+  Applier::Done done;
+  done.report.snapshot = head.name;
+  MENDFS_CO_TRY(const std::vector<Snapshot> all, co_await folder_.snapshots());
+  done.report.was_there = with_key(all, head.key) != nullptr;
+  if (done.report.was_there) co_return std::move(done.report);
+  MENDFS_CO_TRY(ProgressNote note, co_await prepare(head, all, done.report));
+  Applier::Options options;
+  MENDFS_CO_TRY(options.base, co_await top_of(note.base_name));
+  if (const Snapshot* const base = with_key(all, head.base)) options.base_lacking.add_all(base->lacking());
+  options.links_name = links_name_of(head.key);
+  options.from = note.position;
+  done.sum = note.sum;
+  done.lacking.add_all(note.arrival.lacking);
+  Applier applier(folder_, std::move(options), std::move(done));
+  MENDFS_CO_TRY_VOID(co_await apply_stream(applier, note));
+  note.stage = Stage::Applied;
+  note.position = Position();
+  MENDFS_CO_TRY_VOID(co_await save_progress(applier, note));
+  Report& report = applier.done().report;
+  if (report.problem_count == 0)
+    for (const std::string& path : note.arrival.lacking) report.add_problem(path, ": it has not arrived");
+  MENDFS_CO_TRY_VOID(co_await finish(std::move(note)));
+  co_return std::move(report);
+}
+
+Task<Result<void>> Receiver::apply_stream(Applier& applier, ProgressNote& note) {
+  for (Time saved_at = folder_.loop().now();;) {
+    MENDFS_CO_TRY(Record record, co_await wire_.next());
+    if (std::holds_alternative<End>(record)) break;
+    const Time now = folder_.loop().now();
+    if (std::optional<Position> position =
+            now < saved_at + kSaveProgressEvery ? std::nullopt : applier.position_of(record)) {
+      note.position = std::move(*position);
+      note.written_inode = applier.written_inode();
+      MENDFS_CO_TRY_VOID(co_await save_progress(applier, note));
+      saved_at = folder_.loop().now();
+    }
+    MENDFS_CO_TRY_VOID(co_await applier.apply(std::move(record)));
+  }
+  if (source_ == Source::File) MENDFS_CO_TRY_VOID(co_await wire_.expect_end());
+  co_return Result<void>();
+}
+
+Task<Result<void>> Receiver::save_progress(Applier& applier, ProgressNote& note) {
+  MENDFS_CO_TRY_VOID(co_await applier.settle());
+  // First the bytes, and then the note that counts on them.
+  MENDFS_CO_TRY_VOID(co_await folder_.files().sync_all());
+  note.sum = applier.done().sum;
+  note.top_mtime = applier.done().top_mtime;
+  note.arrival.lacking = applier.done().lacking.paths();
+  std::string packed = pack(note, kStreamLevel);
+  // A very deep place is not noted. The one before stays true.
+  if (packed.size() > protocol::kXattrValueSizeMax) co_return Result<void>();
+  MENDFS_CO_TRY_VOID(co_await set_xattr(std::string(kProgressName), std::move(packed)));
+  co_return co_await folder_.files().sync_all();
+}
+
+Task<Result<void>> Receiver::spoil(ProgressNote note) {
+  note.stage = Stage::Spoiled;
+  MENDFS_CO_TRY_VOID(co_await set_xattr(std::string(protocol::kArrivalName), std::nullopt));
+  MENDFS_CO_TRY_VOID(co_await set_xattr(std::string(kProgressName), pack(note, kStreamLevel)));
+  co_return refusal(folder_, fmt::format("somebody changed it while {} arrived, so that snapshot is not taken. With "
+                                         "--force, the folder is saved in a snapshot and then replaced",
+                                         note.arrival.name));
+}
+
+Task<Result<void>> Receiver::finish(ProgressNote note) {
+  const Result<InodeNumber> base = co_await top_of(note.base_name);
+  if (base.code() == ErrorCode::NotFound) co_return co_await spoil(std::move(note));
+  MENDFS_CO_TRY_VOID(base);
+  const std::string& name = note.arrival.name;
+  const Result<Snapshot> earlier = co_await folder_.snapshot(name);
+  if (!earlier.ok() || earlier->is_inherited) {
+    const std::string links_name = links_name_of(note.arrival.key);
+    MENDFS_CO_TRY(MaybeFile links, co_await find_name(folder_.files(), folder_.inode(), links_name));
+    MENDFS_CO_TRY_VOID(co_await remove_tree(folder_, folder_.inode(), links_name, std::move(links), Removal::Final));
+    MENDFS_CO_TRY_VOID(co_await set_mtime(folder_.files(), folder_.inode(), note.top_mtime));
+    MENDFS_CO_TRY(const bool is_right, co_await has_sum(folder_, *base, folder_.inode(), note.sum));
+    if (!is_right) co_return co_await spoil(std::move(note));
+    MENDFS_CO_TRY_VOID(co_await set_xattr(std::string(protocol::kArrivalName), pack(note.arrival, kStreamLevel)));
+  }
+  MENDFS_CO_TRY(const Snapshot taken, co_await folder_.take(name));
+  if (taken.key != note.arrival.key) co_return co_await spoil(std::move(note));
+  // Somebody may have written between the first look and the snapshot.
+  MENDFS_CO_TRY(const bool is_still_right, co_await has_sum(folder_, *base, taken.top, note.sum));
+  if (!is_still_right) {
+    MENDFS_CO_TRY_VOID(co_await folder_.drop(name));
+    co_return co_await spoil(std::move(note));
+  }
+  if (note.hold > 0) {
+    protocol::FolderOperation hold = protocol::folder_op::HoldSnapshot{name, std::min(note.hold, protocol::kHoldMax)};
+    MENDFS_CO_TRY_VOID(co_await folder_.ask(std::move(hold)));
+  }
+  MENDFS_CO_TRY_VOID(co_await set_xattr(std::string(protocol::kArrivalName), std::nullopt));
+  MENDFS_CO_TRY_VOID(co_await set_xattr(std::string(kProgressName), std::nullopt));
+  if (note.base_name == kOwnBaseName) MENDFS_CO_TRY_VOID(co_await folder_.drop(kOwnBaseName));
+  co_return co_await folder_.files().sync_all();
+}
+
+}  // namespace mendfs::mirror

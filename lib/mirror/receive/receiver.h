@@ -1,0 +1,56 @@
+// Receives streams into a folder, and takes a snapshot of each that has arrived whole. It may be ended at any moment,
+// also by a power cut: the next one goes on. Loop thread only.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "mirror/base/folder.h"
+#include "mirror/base/wire.h"
+#include "mirror/receive/applier.h"
+#include "mirror/receive/progress_note.h"
+
+namespace mendfs::mirror {
+
+class Receiver {
+ public:
+  enum class Source {
+    Mirror,
+    File,  // its one stream must end behind End
+  };
+  /// Requires: the folder is locked.
+  Receiver(Folder& folder, Wire& wire, Source source, Wishes wishes)
+      : folder_(folder), wire_(wire), source_(source), wishes_(wishes) {}
+
+  /// Takes the snapshot that an earlier run has left to take. Call it first.
+  Task<Result<void>> recover();
+  Task<Result<Offer>> offer();
+  /// Reads the rest of a stream, unless the folder has its snapshot already.
+  Task<Result<Report>> receive(Head head);
+
+ private:
+  /// Makes the folder ready, and returns the note to go on with.
+  Task<Result<ProgressNote>> prepare(Head head, std::vector<Snapshot> all, Report& report);
+  /// Returns the name of a snapshot that the folder is like now, with the content of `base`.
+  Task<Result<std::string>> return_to(std::optional<Snapshot> base, Report& report);
+  Task<Result<void>> apply_stream(Applier& applier, ProgressNote& note);
+  Task<Result<void>> save_progress(Applier& applier, ProgressNote& note);
+  Task<Result<void>> finish(ProgressNote note);
+  Task<Result<void>> spoil(ProgressNote note);
+  /// Returns whether the file of the position can be written on.
+  Task<Result<bool>> can_go_on(ProgressNote note);
+  /// Returns 0 for no name.
+  Task<Result<InodeNumber>> top_of(std::string snapshot);
+  Task<Result<std::optional<ProgressNote>>> read_note();
+  /// No value: it is removed.
+  Task<Result<void>> set_xattr(std::string name, std::optional<std::string> value);
+
+  Folder& folder_;
+  Wire& wire_;
+  const Source source_;
+  const Wishes wishes_;
+  std::optional<Offer::Begun> offered_;
+};
+
+}  // namespace mendfs::mirror

@@ -1,0 +1,20 @@
+// Makes a folder what one of its snapshots is. Files whose bytes differ become clones. Loop thread only.
+#pragma once
+
+#include <cstdint>
+
+#include "mirror/base/folder.h"
+
+namespace mendfs::mirror {
+
+struct RolledBack {
+  std::uint64_t copied_size = 0;  // of files that could not be cloned
+  Report report;
+};
+
+/// Fails if it would have to remove a folder that has snapshots of its own. `to` may be 0, for an empty folder.
+Task<Result<void>> check_rollback(Folder& folder, InodeNumber to);
+/// `present` was taken a moment ago. Requires: the folder is locked.
+Task<Result<RolledBack>> roll_back(Folder& folder, Snapshot present, Snapshot to);
+
+}  // namespace mendfs::mirror

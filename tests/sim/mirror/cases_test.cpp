@@ -1,0 +1,259 @@
+// What a mirror sends, refuses and reports (docs/decisions/0043-mirrors.md).
+#include <catch2/catch.hpp>
+
+#include "answers/cluster_status.h"
+#include "mirror/receive/edits.h"
+#include "rpc/answer.h"
+#include "tests/sim/mirror/two_sites.h"
+
+namespace mendfs::sim::mirror_test {
+
+using Catch::Contains;
+using Names = std::vector<std::string>;
+
+TEST_CASE_METHOD(Sites, "only what has changed is sent", "[cases]") {
+  folder("/lab/many");
+  for (int i = 0; i < 100; ++i) file("/lab/many/" + std::to_string(i), std::string(3000, 'x'));
+  file("/lab/image", "");
+  done(write_at(*files, "/lab/image", 0, std::string(4u << 20, 'a')));
+  done(write_at(*files, "/lab/image", 12u << 20, "end"));
+  mirrored();
+  CHECK(sent < 5u << 20);
+  std::uint64_t sent_max = 0;
+  SECTION("of a file") {
+    done(write_at(*files, "/lab/image", 1u << 20, std::string(4096, 'b')));
+    sent_max = 16'000;
+  }
+  SECTION("of a renamed folder") {
+    done(rename_path(*files, "/lab/many", "/lab/others"));
+    sent_max = 100 * 300;
+  }
+  SECTION("of a file that was moved") {
+    done(rename_path(*files, "/lab/image", "/lab/many/image"));
+    sent_max = 2000;
+  }
+  check_arrived(mirrored().snapshot);
+  CHECK(sent < sent_max);
+}
+
+TEST_CASE_METHOD(Sites, "a large file goes on where it was", "[cases]") {
+  file("/lab/image", "");
+  done(write_at(*files, "/lab/image", 0, std::string(12u << 20, 'a')));
+  const mirror::Wishes slow{.bytes_per_second = 400'000};
+  REQUIRE(mirror(slow, 25s).code() == ErrorCode::Interrupted);
+  const std::uint64_t first = sent;
+  CHECK(first < 26 * slow.bytes_per_second);
+  CHECK(snapshots("/copy").empty());
+  check_arrived(mirrored(slow).snapshot);
+  CHECK(first + sent < (12u << 20) + 10 * slow.bytes_per_second);
+}
+
+TEST_CASE_METHOD(Sites, "a target that somebody has changed is replaced only with --force, and is saved first",
+                 "[cases]") {
+  file("/lab/a", "source");
+  const bool is_first = GENERATE(false, true);
+  if (is_first)
+    folder("/copy");
+  else
+    mirrored();
+  file("/copy/own", "only here");
+  for (int i = 0; i < 3; ++i) CHECK_THAT(refusal_in(mirror()), Contains("/copy/own") && Contains("--force"));
+  CHECK(snapshots("/lab").size() == (is_first ? 1 : 2));
+  CHECK(read("/copy/own") == "only here");
+  const mirror::Report report = mirrored({.force = true});
+  check_arrived(report.snapshot);
+  CHECK(read("/copy/.snap/" + report.saved_in + "/own") == "only here");
+  mirrored({.keep = 1});
+  CHECK(snapshots("/copy").size() == 2);
+  CHECK(snapshots("/copy").front() == report.saved_in);
+}
+
+TEST_CASE_METHOD(Sites, "what somebody writes on the target during a run is in no received snapshot", "[cases]") {
+  file("/lab/a", "source");
+  const std::string first = mirrored().snapshot;
+  file("/lab/large", std::string(400'000, 'x'));
+  REQUIRE(mirror({.bytes_per_second = 10'000}, 10s).code() == ErrorCode::Interrupted);
+  done(write_at(*files, "/copy/a", 0, "target"));
+  CHECK_THAT(refusal_in(mirror()), Contains("somebody changed it"));
+  CHECK(snapshots("/copy") == Names{first});
+  CHECK_THAT(refusal_in(mirror()), Contains("--force"));
+  check_arrived(mirrored({.force = true}).snapshot);
+}
+
+TEST_CASE_METHOD(Sites, "a file that cannot be read keeps its older version, and is sent whole next time", "[cases]") {
+  const std::size_t size = GENERATE(5000U, 3'000'000U);
+  file("/lab/old", "older");
+  mirrored();
+  remove("/lab/old");
+  for (const char* path : {"/lab/old", "/lab/new"}) {
+    file(path, "");
+    done(write_at(*files, path, 0, std::string(size, 'n')));
+    destroy(path);
+  }
+  file("/lab/good", "good");
+  for (int i = 0; i < 2; ++i) {
+    const mirror::Report report = mirrored();
+    CHECK_THAT(report.problems,
+               Catch::UnorderedEquals(Names{"/old: its source cannot be read", "/new: its source cannot be read"}));
+    CHECK(read("/copy/.snap/" + report.snapshot + "/old") == "older");
+    CHECK(read("/copy/.snap/" + report.snapshot + "/good") == "good");
+    CHECK_FALSE(text_of("/copy").contains("/new"));
+  }
+  for (const char* path : {"/lab/old", "/lab/new"}) done(write_at(*files, path, 0, std::string(4096, 'm')));
+  const mirror::Report report = mirrored();
+  CHECK(report.problem_count == 0);
+  check_arrived(report.snapshot);
+}
+
+TEST_CASE_METHOD(Sites, "--verify finds what the target cannot read, and sends it again", "[cases]") {
+  file("/lab/a", std::string(5000, 'a'));
+  CHECK(mirrored({.verify = true}).is_check);
+  destroy("/copy/a");
+  const Reports reports = mirror({.verify = true});
+  REQUIRE(reports.ok());
+  REQUIRE(reports->size() == 3);
+  CHECK(reports->at(1).problems == Names{"/a: the target cannot read it"});
+  check_arrived(reports->at(2).snapshot);
+}
+
+TEST_CASE_METHOD(Sites, "--verify finds bytes that differ under an equal size and time", "[cases]") {
+  file("/lab/a", "head");
+  done(write_at(*files, "/lab/a", 100'000, "tail"));
+  mirrored();
+  file("/lab/large", std::string(400'000, 'x'));
+  REQUIRE(mirror({.bytes_per_second = 10'000}, 10s).code() == ErrorCode::Interrupted);
+  const protocol::Attributes before = done(find_path(*files, "/copy/a"));
+  done(write_at(*files, "/copy/a", GENERATE(0U, 50'000U), "x"));
+  done(mirror::set_mtime(*files, before.inode, before.mtime));
+  const Reports reports = mirror({.verify = true});
+  REQUIRE(reports.ok());
+  CHECK(reports->at(2).problems == Names{"/a: its bytes differ"});
+  check_arrived(reports->back().snapshot);
+}
+
+TEST_CASE_METHOD(Sites, "--keep leaves held snapshots and those of others", "[cases]") {
+  const std::string held = mirrored({.hold = Duration(24h).count()}).snapshot;
+  take("own", "/copy");
+  mirrored({.keep = 1});
+  const std::string last = mirrored({.keep = 1}).snapshot;
+  CHECK(snapshots("/copy") == Names{held, "own", last});
+}
+
+TEST_CASE_METHOD(Sites, "the way back sends only what the second site has changed", "[cases]") {
+  file("/lab/large", std::string(400'000, 'x'));
+  mirrored();
+  file("/lab/unsent", "written before the fire");
+  file("/copy/since", "written at the second site");
+  CHECK_THAT(refusal_in(mirror({}, 1h, "/copy", "/lab")), Contains("/lab/unsent"));
+  const mirror::Report back = mirrored({.force = true}, "/copy", "/lab");
+  CHECK(sent < 2000);
+  check_arrived(back.snapshot);
+  CHECK(read("/lab/.snap/" + back.saved_in + "/unsent") == "written before the fire");
+  check_arrived(mirrored().snapshot);
+  CHECK(sent < 2000);
+}
+
+TEST_CASE_METHOD(Sites, "a target that is full keeps its last snapshot, and goes on when it has room", "[cases]") {
+  file("/lab/a", "a");
+  const std::string first = mirrored().snapshot;
+  set("/copy", {.quota_bytes = 100'000});
+  file("/lab/large", std::string(400'000, 'x'));
+  CHECK_THAT(refusal_in(mirror()), Contains("/copy/large") && Contains("quota"));
+  CHECK(snapshots("/copy") == Names{first});
+  set("/copy", {.quota_bytes = 0});
+  check_arrived(mirrored().snapshot);
+}
+
+TEST_CASE_METHOD(Sites, "status tells the age of what has arrived, and notes a mirror that is late", "[cases]") {
+  const auto status = [&] { return *rpc::from_value<answers::ClusterStatus>(call("ring.health")); };
+  const std::string name = mirrored({.every = Duration(1min).count()}).snapshot;
+  take("own", "/copy");
+  world.run_for(10min);
+  const answers::MirrorStatus one = status().snapshots->received.value().at(0);
+  CHECK(std::tuple(one.path, one.name, one.age_seconds / 60, one.is_late()) == std::tuple("/copy", name, 10, false));
+  world.run_for(1h);
+  CHECK(std::ranges::count(status().verdict->findings, "The mirror in /copy is 1 hour old", &answers::Finding::title) ==
+        1);
+  REQUIRE(ask(folder_op::DeleteSnapshot{name}, "/copy").ok());
+  CHECK_FALSE(status().snapshots->received);
+}
+
+TEST_CASE_METHOD(Sites, "a stream that is cut off, damaged or of another base takes no snapshot", "[cases]") {
+  file("/lab/a", "monday");
+  take("monday");
+  file("/lab/b", std::string(900'000, 'b'));
+  take("tuesday");
+  const std::string changes = stream_of("tuesday", "monday");
+  folder("/copy");
+  CHECK_THAT(refusal_in(receive(changes)), Contains("the changes since monday, which it lacks"));
+  REQUIRE(receive(stream_of("monday")).ok());
+  for (const std::size_t size : {std::size_t{5}, changes.size() / 2, changes.size() - 1}) {
+    CHECK_THAT(refusal_in(receive(changes.substr(0, size))), Contains("cut off"));
+    std::string damaged = changes;
+    damaged[size] ^= 1;
+    CHECK_THAT(refusal_in(receive(damaged)), Contains("damaged"));
+  }
+  CHECK_THAT(refusal_in(receive(changes + "x")), Contains("behind its end"));
+  CHECK(snapshots("/copy") == Names{"monday"});
+  REQUIRE(receive(changes).ok());
+  check_arrived("tuesday");
+  CHECK(receive(changes)->was_there);
+}
+
+TEST_CASE_METHOD(Sites, "no stream reaches beyond its folder", "[cases]") {
+  using namespace mirror;
+  file("/secret", "secret");
+  done(make_path(*files, "/lab/link", S_IFLNK | 0777, "/"));
+  take("monday");
+  std::deque<Record> first;
+  REQUIRE(StreamReader().feed(stream_of("monday"), first).ok());
+  REQUIRE(receive(stream_of("monday")).ok());
+  Head head = std::get<Head>(first.front());
+  head.base = head.key;
+  ++head.key.id;
+  head.name = "forged";
+  const FileState directory{.mode = S_IFDIR | 0755, .symlink_target = {}, .xattrs = {}};
+  const auto forge = [&](const std::vector<Record>& middle) {
+    StreamWriter writer;
+    for (const Record& record : {Record(head), Record(Enter())}) writer.add(record);
+    for (const Record& record : middle) writer.add(record);
+    for (const Record& record : {Record(Leave{directory}), Record(mirror::End())}) writer.add(record);
+    return receive(writer.end());
+  };
+  const Remove secret{{1, "secret"}};
+  Entry stolen;
+  stolen.place = {1, "stolen"};
+  stolen.state.mode = S_IFREG | 0644;
+  stolen.state.size = stolen.keep = 6;
+  CHECK_THAT(refusal_in(forge({Enter{{1, ".."}, false, {}}, secret, Leave{directory}})), Contains("damaged"));
+  CHECK_THAT(refusal_in(forge({Remove{{1, "../secret"}}})), Contains("damaged"));
+  stolen.from = "/../../../secret";
+  CHECK_THAT(refusal_in(forge({stolen, EntryEnd()})), Contains("damaged"));
+  stolen.from = "/link/secret";
+  stolen.state.xattrs = {{"user.mendfs.copies", "1"}};
+  CHECK_THAT(refusal_in(forge({stolen, EntryEnd()})), Contains("damaged"));
+  stolen.state.xattrs.clear();
+  CHECK_THAT(refusal_in(forge({Enter{{1, "link"}, false, {}}, secret, Leave{directory}})), Contains("is no folder"));
+  CHECK(forge({stolen, EntryEnd()})->problem_count == 1);
+  CHECK_FALSE(text_of("/copy").contains("/stolen"));
+  CHECK(read("/secret") == "secret");
+}
+
+TEST_CASE_METHOD(Sites, "a rollback that cannot be done changes nothing", "[cases]") {
+  take("monday");
+  folder("/lab/new");
+  file("/lab/new/a", "a");
+  const TreeText before = text_of("/lab");
+  SECTION("there is no such snapshot") { CHECK_THAT(refusal_in(roll_back("sunday")), Contains("no snapshot sunday")); }
+  SECTION("a folder with snapshots would go") {
+    take("own", "/lab/new");
+    CHECK_THAT(refusal_in(roll_back("monday")), Contains("/lab/new would be removed"));
+  }
+  SECTION("the present cannot be saved") {
+    for (int i = 1; i < 256; ++i) take(std::to_string(i));
+    CHECK_THAT(refusal_in(roll_back("monday")), Contains("cannot be taken"));
+  }
+  check_equal(text_of("/lab"), before);
+}
+
+}  // namespace mendfs::sim::mirror_test
