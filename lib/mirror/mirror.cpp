@@ -117,6 +117,8 @@ Task<Result<void>> drop_oldest(Folder& folder, std::uint32_t keep) {
 
 Task<Result<std::vector<Report>>> run_target(Folder& folder, Wire& wire, Wishes wishes) {
   MENDFS_CO_TRY_VOID(co_await folder.lock());
+  // An earlier run may have failed for want of what this frees.
+  MENDFS_CO_TRY_VOID(co_await drop_oldest(folder, wishes.keep));
   Receiver receiver(folder, wire, Receiver::Source::Mirror, wishes);
   MENDFS_CO_TRY_VOID(co_await receiver.recover());
   std::vector<Report> reports;

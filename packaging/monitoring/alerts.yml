@@ -89,6 +89,20 @@ groups:
           summary: No dataserver has a current copy of the metadata
           description: "`mend status` says why."
 
+      - alert: MendfsMirrorLate
+        expr: mendfs_metaserver_mirror_late == 1
+        labels: { severity: warning }
+        annotations:
+          summary: The mirror in {{ $labels.path }} has missed two runs
+          description: Run its `mend mirror` by hand, which says why.
+
+      - alert: MendfsMirrorLacksFiles
+        expr: mendfs_metaserver_mirror_lacks_files == 1
+        labels: { severity: warning }
+        annotations:
+          summary: The newest snapshot that {{ $labels.path }} has received lacks files
+          description: Its source could not read them. `mend damaged` lists them there.
+
       - alert: MendfsJobWaits
         expr: mendfs_metaserver_job_waiting_seconds > 3600
         labels: { severity: warning }

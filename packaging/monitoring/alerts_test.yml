@@ -137,6 +137,30 @@ tests:
 
   - interval: 1m
     input_series:
+      - series: 'mendfs_metaserver_mirror_late{path="/lab"}'
+        values: "0 0 1"
+      - series: 'mendfs_metaserver_mirror_lacks_files{path="/lab"}'
+        values: "0 1 0"
+    alert_rule_test:
+      - eval_time: 1m
+        alertname: MendfsMirrorLate
+      - eval_time: 1m
+        alertname: MendfsMirrorLacksFiles
+        exp_alerts:
+          - exp_labels: { severity: warning, path: /lab }
+            exp_annotations:
+              summary: The newest snapshot that /lab has received lacks files
+              description: Its source could not read them. `mend damaged` lists them there.
+      - eval_time: 2m
+        alertname: MendfsMirrorLate
+        exp_alerts:
+          - exp_labels: { severity: warning, path: /lab }
+            exp_annotations:
+              summary: The mirror in /lab has missed two runs
+              description: Run its `mend mirror` by hand, which says why.
+
+  - interval: 1m
+    input_series:
       - series: mendfs_metaserver_rescue_behind_seconds
         values: "0+60x12"
     alert_rule_test:

@@ -12,6 +12,10 @@ mendfs_fuzzer(message_fuzz mendfs_protocol)
 mendfs_fuzzer(command_fuzz mendfs_namespace mendfs_simworld)
 mendfs_fuzzer(log_fuzz mendfs_log)
 mendfs_fuzzer(record_fuzz mendfs_store)
+# Its library needs the client's, which takes long to build.
+mendfs_fuzzer(stream_fuzz mendfs_protocol)
+target_sources(stream_fuzz PRIVATE ${PROJECT_SOURCE_DIR}/lib/mirror/base/stream.cpp
+  ${PROJECT_SOURCE_DIR}/lib/mirror/base/paths.cpp)
 
 # Only on request: it needs nearly all libraries, which take many minutes. sim_gateway runs the same in every build.
 mendfs_fuzzer(gateway_fuzz mendfs_simgateway)

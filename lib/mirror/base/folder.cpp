@@ -127,6 +127,15 @@ Task<Result<void>> Folder::lock() {
   co_return Error{ErrorCode::Busy, path_ + ": another mirror, receive or rollback is at work there"};
 }
 
+Task<Result<void>> Folder::check_lock() {
+  protocol::FileLock own;
+  own.owner.kind = protocol::LockKind::Flock;
+  own.type = protocol::LockType::None;
+  MENDFS_CO_TRY(const std::optional<protocol::FileLock> held, co_await files_->test_lock(inode_, own));
+  if (held) co_return Result<void>();
+  co_return Error{ErrorCode::Unavailable, path_ + ": this run was cut off from the metaserver for too long. Try again"};
+}
+
 Task<Result<protocol::FolderReply>> Folder::ask(protocol::FolderOperation operation, std::string after) {
   protocol::FolderRequest request;
   request.operation = std::move(operation);

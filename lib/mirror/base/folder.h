@@ -59,6 +59,8 @@ class Folder {
 
   /// Keeps other mirrors and rollbacks off until the session ends. It waits for the session of a killed one to end.
   Task<Result<void>> lock();
+  /// Fails if the session has lapsed, and has lost the lock.
+  Task<Result<void>> check_lock();
 
   /// Returns those that have the folder and are not pending, the oldest first.
   Task<Result<std::vector<Snapshot>>> snapshots();

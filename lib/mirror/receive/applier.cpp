@@ -124,7 +124,7 @@ Task<Result<void>> Applier::enter(Enter enter) {
   if (site.is_empty) {
     MENDFS_CO_TRY_VOID(co_await remove_tree(folder_, above.directory, name, std::move(live), above.removal));
     FileState closed;
-    closed.mode = S_IFDIR | S_IRWXU;
+    closed.mode = S_IFDIR;
     MENDFS_CO_TRY(const protocol::Attributes made, co_await files.make(make_request(above.directory, name, closed)));
     site.directory = made.inode;
   }
@@ -180,7 +180,7 @@ Task<Result<void>> Applier::begin_entry(Entry entry) {
   }
   if (entry.link != 0 && links_ == 0) {
     FileState closed;
-    closed.mode = S_IFDIR | S_IRWXU;
+    closed.mode = S_IFDIR;
     MENDFS_CO_TRY(const protocol::Attributes made,
                   co_await folder_.files().make(make_request(folder_.inode(), options_.links_name, closed)));
     links_ = made.inode;

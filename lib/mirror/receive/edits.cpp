@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "env/future.h"
+#include "mirror/receive/progress_note.h"
 #include "protocol/meta/mode.h"
 
 namespace mendfs::mirror {
@@ -39,24 +40,25 @@ protocol::MakeRequest make_request(InodeNumber parent, std::string name, const F
   protocol::MakeRequest request;
   request.parent = parent;
   request.name = std::move(name);
-  request.mode = state.mode & (S_IFMT | S_IRWXU);
+  request.mode = state.mode & S_IFMT;
   request.rdev = state.rdev;
-  request.uid = state.uid;
-  request.gid = state.gid;
   request.symlink_target = state.symlink_target;
   return request;
 }
 
 Task<Result<void>> set_state(client::Filesystem& files, InodeNumber inode, FileState present, FileState wanted) {
-  // The owner comes first, as a new one takes privileges away.
+  protocol::SetAttributesRequest rest = times_request(inode, wanted.mtime);
+  rest.mode = wanted.mode & ALLPERMS;
   if (present.uid != wanted.uid || present.gid != wanted.gid) {
-    protocol::SetAttributesRequest owner;
-    owner.inode = inode;
-    owner.uid = wanted.uid;
-    owner.gid = wanted.gid;
-    MENDFS_CO_TRY_VOID(co_await files.set_attributes(std::move(owner)));
-    if (!S_ISDIR(wanted.mode))
-      std::erase_if(present.xattrs, [](const protocol::Xattr& one) { return one.name == protocol::kCapabilityName; });
+    rest.uid = wanted.uid;
+    rest.gid = wanted.gid;
+  }
+  // A new owner takes capabilities away, so they come after it.
+  const auto is_capability = [](const protocol::Xattr& one) { return one.name == protocol::kCapabilityName; };
+  if (rest.uid && std::ranges::any_of(wanted.xattrs, is_capability)) {
+    MENDFS_CO_TRY_VOID(co_await files.set_attributes(rest));
+    std::erase_if(present.xattrs, is_capability);
+    rest.uid = rest.gid = std::nullopt;
   }
   for (const protocol::Xattr& old : present.xattrs) {
     if (std::ranges::count(wanted.xattrs, old) > 0) continue;
@@ -71,8 +73,6 @@ Task<Result<void>> set_state(client::Filesystem& files, InodeNumber inode, FileS
     request.value = std::move(xattr.value);
     MENDFS_CO_TRY_VOID(co_await files.set_xattr(std::move(request)));
   }
-  protocol::SetAttributesRequest rest = times_request(inode, wanted.mtime);
-  rest.mode = wanted.mode & ALLPERMS;
   MENDFS_CO_TRY_VOID(co_await files.set_attributes(std::move(rest)));
   co_return Result<void>();
 }
@@ -89,6 +89,24 @@ Task<Result<void>> link_as(client::Filesystem& files, InodeNumber inode, InodeNu
   request.name = std::move(name);
   MENDFS_CO_TRY_VOID(co_await files.link(std::move(request)));
   co_return Result<void>();
+}
+
+Task<Result<void>> set_note(Folder& folder, std::string name, std::optional<std::string> value) {
+  if (!value) {
+    const Result<void> removed = co_await folder.files().remove_xattr(folder.inode(), std::move(name));
+    co_return removed.code() == ErrorCode::NoAttribute ? Result<void>() : removed;
+  }
+  protocol::SetXattrRequest request;
+  request.inode = folder.inode();
+  request.name = std::move(name);
+  request.value = std::move(*value);
+  co_return co_await folder.files().set_xattr(std::move(request));
+}
+
+Task<Result<void>> remove_notes(Folder& folder) {
+  MENDFS_CO_TRY_VOID(co_await set_note(folder, std::string(kProgressName), std::nullopt));
+  MENDFS_CO_TRY_VOID(co_await set_note(folder, std::string(protocol::kArrivalName), std::nullopt));
+  co_return co_await set_note(folder, std::string(kPresenceName), std::nullopt);
 }
 
 Task<Result<void>> empty_directory(Folder& folder, InodeNumber directory, Removal removal) {

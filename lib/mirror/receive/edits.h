@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 
 #include "mirror/base/folder.h"
@@ -10,12 +11,16 @@ namespace mendfs::mirror {
 
 enum class Removal { Final, ToTrash };
 
-/// Makes an inode of that type and owner. Until set_state(), only its owner may use it.
+/// Makes an inode of that type. Until set_state(), only root may use it.
 protocol::MakeRequest make_request(InodeNumber parent, std::string name, const FileState& state);
 /// `present` is what the inode has now. The size is left alone.
 Task<Result<void>> set_state(client::Filesystem& files, InodeNumber inode, FileState present, FileState wanted);
 Task<Result<void>> set_mtime(client::Filesystem& files, InodeNumber inode, std::int64_t mtime);
 Task<Result<void>> link_as(client::Filesystem& files, InodeNumber inode, InodeNumber parent, std::string name);
+/// Sets an extended attribute of the folder. No value: it is removed, if it is there.
+Task<Result<void>> set_note(Folder& folder, std::string name, std::optional<std::string> value);
+/// Removes all of progress_note.h, and the arrival.
+Task<Result<void>> remove_notes(Folder& folder);
 Task<Result<void>> empty_directory(Folder& folder, InodeNumber directory, Removal removal);
 /// Removes what `found` says that the name leads to, with all below it.
 Task<Result<void>> remove_tree(Folder& folder, InodeNumber parent, std::string name, MaybeFile found, Removal removal);

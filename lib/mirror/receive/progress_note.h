@@ -14,6 +14,9 @@ namespace mendfs::mirror {
 
 constexpr std::string_view kProgressName = "trusted.mendfs.receiving";
 
+/// Beside it stands the metaserver's time at which the receiver was last at work (presence.h).
+constexpr std::string_view kPresenceName = "trusted.mendfs.present";
+
 struct ProgressNote {
   enum class Stage : std::uint8_t {
     Applying,
@@ -31,6 +34,7 @@ struct ProgressNote {
   std::uint64_t sum = 0;          // these two as in Applier::Done
   std::int64_t top_mtime = 0;
   std::int64_t hold = 0;
+  bool has_failed = false;  // the last run was not interrupted, but has given up
   template <class V>
   void fields(V& v) {
     v("stage", stage);
@@ -43,6 +47,7 @@ struct ProgressNote {
     v("sum", sum);
     v("top_mtime", top_mtime);
     v("hold", hold);
+    v("has_failed", has_failed);
   }
 };
 

@@ -8,6 +8,7 @@
 
 #include "env/future.h"
 #include "mirror/receive/folder_checks.h"
+#include "mirror/receive/presence.h"
 #include "mirror/receive/rollback.h"
 #include "protocol/common/timing.h"
 
@@ -35,18 +36,6 @@ Task<Result<std::optional<ProgressNote>>> Receiver::read_note() {
   co_return note.ok() ? std::optional(std::move(*note)) : std::nullopt;
 }
 
-Task<Result<void>> Receiver::set_xattr(std::string name, std::optional<std::string> value) {
-  if (!value) {
-    const Result<void> removed = co_await folder_.files().remove_xattr(folder_.inode(), std::move(name));
-    co_return removed.code() == ErrorCode::NoAttribute ? Result<void>() : removed;
-  }
-  protocol::SetXattrRequest request;
-  request.inode = folder_.inode();
-  request.name = std::move(name);
-  request.value = std::move(*value);
-  co_return co_await folder_.files().set_xattr(std::move(request));
-}
-
 Task<Result<InodeNumber>> Receiver::top_of(std::string snapshot) {
   if (snapshot.empty()) co_return InodeNumber{0};
   MENDFS_CO_TRY(const Snapshot found, co_await folder_.snapshot(std::move(snapshot)));
@@ -54,11 +43,29 @@ Task<Result<InodeNumber>> Receiver::top_of(std::string snapshot) {
 }
 
 Task<Result<void>> Receiver::recover() {
+  MENDFS_CO_TRY(begun_, co_await find_begun());
   MENDFS_CO_TRY(std::optional<ProgressNote> note, co_await read_note());
   if (!note || note->stage != Stage::Applied) co_return Result<void>();
   const Result<void> finished = co_await finish(std::move(*note));
   // Then the next stream is refused, or it is forced.
   co_return finished.code() == ErrorCode::Refused ? Result<void>() : finished;
+}
+
+Task<Result<std::optional<ProgressNote>>> Receiver::find_begun() {
+  MENDFS_CO_TRY(std::optional<ProgressNote> note, co_await read_note());
+  if (!note || note->stage != Stage::Applying || (note->has_failed && wishes_.force))
+    co_return std::optional<ProgressNote>();
+  MENDFS_CO_TRY(const std::vector<Snapshot> all, co_await folder_.snapshots());
+  const auto base = std::ranges::find(all, note->base_name, &Snapshot::name);
+  if (with_key(all, note->arrival.key) != nullptr || (base == all.end() && !note->base_name.empty()))
+    co_return std::optional<ProgressNote>();
+  MENDFS_CO_TRY(const bool was_changed, co_await was_changed_in_absence(folder_, base == all.end() ? 0 : base->top));
+  if (was_changed) co_return std::optional<ProgressNote>();
+  if (note->position.offset > 0) {
+    MENDFS_CO_TRY(const bool goes_on, co_await can_go_on(*note));
+    if (!goes_on) note->position.offset = 0;
+  }
+  co_return note;
 }
 
 Task<Result<bool>> Receiver::can_go_on(ProgressNote note) {
@@ -79,17 +86,7 @@ Task<Result<Offer>> Receiver::offer() {
   offer.target = folder_.tag();
   MENDFS_CO_TRY(const std::vector<Snapshot> all, co_await folder_.snapshots());
   for (const Snapshot& snapshot : all) offer.snapshots.push_back({snapshot.key, snapshot.lacking()});
-  MENDFS_CO_TRY(std::optional<ProgressNote> note, co_await read_note());
-  const bool has_base =
-      note && (note->base_name.empty() || std::ranges::count(all, note->base_name, &Snapshot::name) > 0);
-  if (has_base && note->stage == Stage::Applying) {
-    offer.begun = Offer::Begun{note->arrival.key, note->base, note->whole, note->position};
-    if (note->position.offset > 0) {
-      MENDFS_CO_TRY(const bool goes_on, co_await can_go_on(std::move(*note)));
-      if (!goes_on) offer.begun->position.offset = 0;
-    }
-  }
-  offered_ = offer.begun;
+  if (begun_) offer.begun = Offer::Begun{begun_->arrival.key, begun_->base, begun_->whole, begun_->position};
   co_return offer;
 }
 
@@ -122,24 +119,19 @@ Task<Result<ProgressNote>> Receiver::prepare(Head head, std::vector<Snapshot> al
     co_return refusal(
         folder_,
         fmt::format("the stream has the changes since {}, which it lacks. Receive that one first", head.base_name));
-  MENDFS_CO_TRY(const std::optional<ProgressNote> old, co_await read_note());
-  const bool is_begun = old && old->stage == Stage::Applying && old->arrival.key == head.key &&
-                        old->base == head.base &&
-                        (old->base_name.empty() || std::ranges::count(all, old->base_name, &Snapshot::name) > 0);
-  if (head.is_resumed && (!is_begun || !offered_)) co_return Wire::out_of_turn();
-  ProgressNote note = head.is_resumed ? *old : ProgressNote();
-  if (head.is_resumed) {
-    note.position = offered_->position;
-  } else {
-    PathSet lacking(head.lacking);
+  const bool is_begun = begun_ && begun_->arrival.key == head.key && begun_->base == head.base;
+  if (head.is_resumed && (!is_begun || source_ == Source::File)) co_return Wire::out_of_turn();
+  ProgressNote note = head.is_resumed ? *begun_ : ProgressNote();
+  if (!head.is_resumed) {
+    PathSet lacking;
     const PathSet whole(head.whole);
     for (const std::string& path : base != nullptr ? base->lacking() : std::vector<std::string>())
       if (!whole.contains(path)) lacking.add(path);
     note.arrival = {head.key, head.name, head.time, false, 0, lacking.paths()};
     note.base = head.base;
     note.whole = whole.paths();
-    if (is_begun && !wishes_.force) {
-      note.base_name = old->base_name;
+    if (is_begun) {
+      note.base_name = begun_->base_name;
     } else {
       std::optional<Snapshot> wanted = base != nullptr ? std::optional(*base) : std::nullopt;
       MENDFS_CO_TRY(note.base_name, co_await return_to(std::move(wanted), report));
@@ -148,9 +140,7 @@ Task<Result<ProgressNote>> Receiver::prepare(Head head, std::vector<Snapshot> al
   note.arrival.is_mirrored = source_ == Source::Mirror;
   note.arrival.every = wishes_.every;
   note.hold = wishes_.hold;
-  MENDFS_CO_TRY_VOID(co_await set_xattr(std::string(protocol::kArrivalName), std::nullopt));
-  MENDFS_CO_TRY_VOID(co_await set_xattr(std::string(kProgressName), pack(note, kStreamLevel)));
-  MENDFS_CO_TRY_VOID(co_await folder_.files().sync_all());
+  note.has_failed = false;
   co_return note;
 }
 
@@ -166,13 +156,14 @@ Task<Result<Report>> Receiver::receive(Head head) {
   if (const Snapshot* const base = with_key(all, head.base)) options.base_lacking.add_all(base->lacking());
   options.links_name = links_name_of(head.key);
   options.from = note.position;
+  // What it removes may be in no snapshot, unless the folder was just found to be like one.
+  if (std::exchange(begun_, std::nullopt) || !done.report.saved_in.empty()) options.removal = Removal::ToTrash;
+  inherited_lack_ = head.lacking;
   done.sum = note.sum;
   done.lacking.add_all(note.arrival.lacking);
   Applier applier(folder_, std::move(options), std::move(done));
-  MENDFS_CO_TRY_VOID(co_await apply_stream(applier, note));
-  note.stage = Stage::Applied;
-  note.position = Position();
-  MENDFS_CO_TRY_VOID(co_await save_progress(applier, note));
+  if (const Result<void> applied = co_await apply_stream(applier, note); !applied.ok())
+    co_return co_await note_failure(applied.error());
   Report& report = applier.done().report;
   if (report.problem_count == 0)
     for (const std::string& path : note.arrival.lacking) report.add_problem(path, ": it has not arrived");
@@ -181,8 +172,13 @@ Task<Result<Report>> Receiver::receive(Head head) {
 }
 
 Task<Result<void>> Receiver::apply_stream(Applier& applier, ProgressNote& note) {
+  Presence presence(folder_);
+  MENDFS_CO_TRY_VOID(co_await presence.begin());
+  MENDFS_CO_TRY_VOID(co_await set_note(folder_, std::string(protocol::kArrivalName), std::nullopt));
+  MENDFS_CO_TRY_VOID(co_await save_progress(applier, note));
   for (Time saved_at = folder_.loop().now();;) {
     MENDFS_CO_TRY(Record record, co_await wire_.next());
+    MENDFS_CO_TRY_VOID(presence.check());
     if (std::holds_alternative<End>(record)) break;
     const Time now = folder_.loop().now();
     if (std::optional<Position> position =
@@ -195,7 +191,21 @@ Task<Result<void>> Receiver::apply_stream(Applier& applier, ProgressNote& note) 
     MENDFS_CO_TRY_VOID(co_await applier.apply(std::move(record)));
   }
   if (source_ == Source::File) MENDFS_CO_TRY_VOID(co_await wire_.expect_end());
-  co_return Result<void>();
+  note.stage = Stage::Applied;
+  note.position = Position();
+  co_return co_await save_progress(applier, note);
+}
+
+Task<Error> Receiver::note_failure(Error error) {
+  // A stream that breaks off, and a lost lock, are no fault of the snapshot.
+  if (error.code == ErrorCode::Corruption || error.code == ErrorCode::Unavailable) co_return error;
+  Result<std::optional<ProgressNote>> note = co_await read_note();
+  if (!note.ok() || !*note) co_return error;
+  (*note)->has_failed = true;
+  (void)co_await set_note(folder_, std::string(kProgressName), pack(**note, kStreamLevel));
+  if (source_ == Source::Mirror)
+    error.message += ". The next run goes on with this snapshot; with --force it takes a new one";
+  co_return error;
 }
 
 Task<Result<void>> Receiver::save_progress(Applier& applier, ProgressNote& note) {
@@ -204,18 +214,21 @@ Task<Result<void>> Receiver::save_progress(Applier& applier, ProgressNote& note)
   MENDFS_CO_TRY_VOID(co_await folder_.files().sync_all());
   note.sum = applier.done().sum;
   note.top_mtime = applier.done().top_mtime;
-  note.arrival.lacking = applier.done().lacking.paths();
+  PathSet lacking = applier.done().lacking;
+  lacking.add_all(inherited_lack_);
+  note.arrival.lacking = lacking.paths();
+  MENDFS_CO_TRY_VOID(co_await folder_.check_lock());
   std::string packed = pack(note, kStreamLevel);
   // A very deep place is not noted. The one before stays true.
   if (packed.size() > protocol::kXattrValueSizeMax) co_return Result<void>();
-  MENDFS_CO_TRY_VOID(co_await set_xattr(std::string(kProgressName), std::move(packed)));
+  MENDFS_CO_TRY_VOID(co_await set_note(folder_, std::string(kProgressName), std::move(packed)));
   co_return co_await folder_.files().sync_all();
 }
 
 Task<Result<void>> Receiver::spoil(ProgressNote note) {
   note.stage = Stage::Spoiled;
-  MENDFS_CO_TRY_VOID(co_await set_xattr(std::string(protocol::kArrivalName), std::nullopt));
-  MENDFS_CO_TRY_VOID(co_await set_xattr(std::string(kProgressName), pack(note, kStreamLevel)));
+  MENDFS_CO_TRY_VOID(co_await set_note(folder_, std::string(protocol::kArrivalName), std::nullopt));
+  MENDFS_CO_TRY_VOID(co_await set_note(folder_, std::string(kProgressName), pack(note, kStreamLevel)));
   co_return refusal(folder_, fmt::format("somebody changed it while {} arrived, so that snapshot is not taken. With "
                                          "--force, the folder is saved in a snapshot and then replaced",
                                          note.arrival.name));
@@ -234,7 +247,8 @@ Task<Result<void>> Receiver::finish(ProgressNote note) {
     MENDFS_CO_TRY_VOID(co_await set_mtime(folder_.files(), folder_.inode(), note.top_mtime));
     MENDFS_CO_TRY(const bool is_right, co_await has_sum(folder_, *base, folder_.inode(), note.sum));
     if (!is_right) co_return co_await spoil(std::move(note));
-    MENDFS_CO_TRY_VOID(co_await set_xattr(std::string(protocol::kArrivalName), pack(note.arrival, kStreamLevel)));
+    MENDFS_CO_TRY_VOID(
+        co_await set_note(folder_, std::string(protocol::kArrivalName), pack(note.arrival, kStreamLevel)));
   }
   MENDFS_CO_TRY(const Snapshot taken, co_await folder_.take(name));
   if (taken.key != note.arrival.key) co_return co_await spoil(std::move(note));
@@ -248,8 +262,7 @@ Task<Result<void>> Receiver::finish(ProgressNote note) {
     protocol::FolderOperation hold = protocol::folder_op::HoldSnapshot{name, std::min(note.hold, protocol::kHoldMax)};
     MENDFS_CO_TRY_VOID(co_await folder_.ask(std::move(hold)));
   }
-  MENDFS_CO_TRY_VOID(co_await set_xattr(std::string(protocol::kArrivalName), std::nullopt));
-  MENDFS_CO_TRY_VOID(co_await set_xattr(std::string(kProgressName), std::nullopt));
+  MENDFS_CO_TRY_VOID(co_await remove_notes(folder_));
   if (note.base_name == kOwnBaseName) MENDFS_CO_TRY_VOID(co_await folder_.drop(kOwnBaseName));
   co_return co_await folder_.files().sync_all();
 }

@@ -23,7 +23,7 @@ class Receiver {
   Receiver(Folder& folder, Wire& wire, Source source, Wishes wishes)
       : folder_(folder), wire_(wire), source_(source), wishes_(wishes) {}
 
-  /// Takes the snapshot that an earlier run has left to take. Call it first.
+  /// Looks at what an earlier run has left, and takes its snapshot if only that is missing. Call it first.
   Task<Result<void>> recover();
   Task<Result<Offer>> offer();
   /// Reads the rest of a stream, unless the folder has its snapshot already.
@@ -34,7 +34,12 @@ class Receiver {
   Task<Result<ProgressNote>> prepare(Head head, std::vector<Snapshot> all, Report& report);
   /// Returns the name of a snapshot that the folder is like now, with the content of `base`.
   Task<Result<std::string>> return_to(std::optional<Snapshot> base, Report& report);
+  /// Returns the note of an interrupted run, if this one can go on with it.
+  Task<Result<std::optional<ProgressNote>>> find_begun();
+  /// From the first change of the folder to the note that all is applied.
   Task<Result<void>> apply_stream(Applier& applier, ProgressNote& note);
+  /// Returns the error for the user.
+  Task<Error> note_failure(Error error);
   Task<Result<void>> save_progress(Applier& applier, ProgressNote& note);
   Task<Result<void>> finish(ProgressNote note);
   Task<Result<void>> spoil(ProgressNote note);
@@ -43,14 +48,13 @@ class Receiver {
   /// Returns 0 for no name.
   Task<Result<InodeNumber>> top_of(std::string snapshot);
   Task<Result<std::optional<ProgressNote>>> read_note();
-  /// No value: it is removed.
-  Task<Result<void>> set_xattr(std::string name, std::optional<std::string> value);
 
   Folder& folder_;
   Wire& wire_;
   const Source source_;
   const Wishes wishes_;
-  std::optional<Offer::Begun> offered_;
+  std::optional<ProgressNote> begun_;
+  std::vector<std::string> inherited_lack_;  // Head::lacking, which no record of the stream makes good
 };
 
 }  // namespace mendfs::mirror

@@ -51,6 +51,8 @@ Task<Result<void>> check_rollback(Folder& folder, InodeNumber to) {
 }
 
 Task<Result<RolledBack>> roll_back(Folder& folder, Snapshot present, Snapshot to) {
+  // No interrupted mirror may go on with this folder.
+  MENDFS_CO_TRY_VOID(co_await remove_notes(folder));
   Applier::Options options;
   options.base = to.top;
   const std::string links_name = options.links_name = fmt::format(".mend-links-{:x}", present.key.id);

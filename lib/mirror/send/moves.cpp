@@ -1,5 +1,7 @@
 #include "mirror/send/moves.h"
 
+#include <sys/stat.h>
+
 #include <utility>
 
 #include "mirror/base/change_walk.h"
@@ -12,7 +14,8 @@ constexpr std::size_t kMoveBytes = 100;
 
 }  // namespace
 
-Task<Result<std::optional<Moves::Former>>> Moves::find(InodeNumber origin) {
+Task<Result<std::optional<Moves::Former>>> Moves::find(SeenFile file) {
+  const InodeNumber origin = file.origin;
   if (base_ == 0) co_return std::optional<Former>();
   if (!base_id_) {
     MENDFS_CO_TRY(const SeenFile base, co_await see_inode(files_, base_));
@@ -20,14 +23,17 @@ Task<Result<std::optional<Moves::Former>>> Moves::find(InodeNumber origin) {
   }
   // Inodes and snapshots draw their numbers from one counter.
   if (origin >= *base_id_) co_return std::optional<Former>();
-  if (!std::exchange(has_walked_, true)) MENDFS_CO_TRY_VOID(co_await walk_changes());
+  if (!std::exchange(has_walked_, true)) MENDFS_CO_TRY_VOID(co_await walk_back_from(top_));
+  const bool has_links = !S_ISDIR(file.attributes.mode) && file.attributes.link_count > 1;
+  if (has_links && !by_origin_.contains(origin) && !std::exchange(has_walked_all_, true))
+    MENDFS_CO_TRY_VOID(co_await walk_back_from(0));
   const auto found = by_origin_.find(origin);
   co_return found == by_origin_.end() ? std::optional<Former>() : found->second;
 }
 
 /// It walks backwards in time. So all that has left its path comes as new, with all below it.
-Task<Result<void>> Moves::walk_changes() {
-  ChangeWalk walk(files_, top_, base_);
+Task<Result<void>> Moves::walk_back_from(InodeNumber later) {
+  ChangeWalk walk(files_, later, base_);
   while (size_ < kMovesBytesMax) {
     MENDFS_CO_TRY(std::optional<Step> step, co_await walk.next());
     if (!step) break;
@@ -37,7 +43,8 @@ Task<Result<void>> Moves::walk_changes() {
     const bool is_folder = step->kind == Step::Kind::Enter;
     // A file that keeps this name may have got one more.
     const bool is_linked = !is_folder && step->before && step->before->attributes.link_count > 1;
-    if (!(has_left || is_linked) || (!is_folder && size_ >= kMovesBytesMax / 4 * 3)) continue;
+    const bool is_wanted = later == 0 ? !is_folder && former.attributes.link_count > 1 : has_left || is_linked;
+    if (!is_wanted || (!is_folder && (size_ >= kMovesBytesMax / 4 * 3 || whole_.contains(step->path)))) continue;
     size_ += kMoveBytes + step->path.size();
     by_origin_.try_emplace(former.origin, Former{former.attributes.inode, std::move(step->path)});
   }

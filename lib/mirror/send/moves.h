@@ -8,6 +8,7 @@
 #include <unordered_map>
 
 #include "mirror/base/folder.h"
+#include "mirror/base/paths.h"
 
 namespace mendfs::mirror {
 
@@ -20,18 +21,25 @@ class Moves {
   };
 
   /// `base` and `top` are the folder in both snapshots. `base` may be 0.
-  Moves(client::Filesystem& files, InodeNumber base, InodeNumber top) : files_(files), base_(base), top_(top) {}
+  /// It finds no file in `whole`, which outlives it.
+  Moves(client::Filesystem& files, InodeNumber base, InodeNumber top, const PathSet& whole)
+      : files_(files), base_(base), top_(top), whole_(whole) {}
 
-  Task<Result<std::optional<Former>>> find(InodeNumber origin);
+  /// If it does not find a file with several names so, it walks all of the base, once. One of those names may have
+  /// come from outside the folder.
+  Task<Result<std::optional<Former>>> find(SeenFile file);
 
  private:
-  Task<Result<void>> walk_changes();
+  /// `later` is 0 for a walk of all.
+  Task<Result<void>> walk_back_from(InodeNumber later);
 
   client::Filesystem& files_;
   InodeNumber base_;
   InodeNumber top_;
+  const PathSet& whole_;
   std::optional<std::uint64_t> base_id_;
   bool has_walked_ = false;
+  bool has_walked_all_ = false;
   std::unordered_map<InodeNumber, Former> by_origin_;
   std::size_t size_ = 0;
 };

@@ -42,7 +42,7 @@ class Sender {
         base_(sending_.base ? sending_.base->top : 0),
         from_(sending_.from.value_or(Position())),
         walk_(new_walk()),
-        moves_(folder.files(), base_, sending_.snapshot.top) {}
+        moves_(folder.files(), base_, sending_.snapshot.top, sending_.whole) {}
 
   Task<Result<Report>> run();
 
@@ -126,7 +126,7 @@ Task<Result<void>> Sender::send_step(Step step) {
 Task<Result<void>> Sender::send_folder(Step step) {
   Enter enter{std::move(step.place), step.is_new, std::nullopt};
   if (!step.path.empty() && (!step.before || step.before->origin != step.after->origin)) {
-    MENDFS_CO_TRY(std::optional<Moves::Former> former, co_await moves_.find(step.after->origin));
+    MENDFS_CO_TRY(std::optional<Moves::Former> former, co_await moves_.find(*step.after));
     if (former) {
       walk_.compare_with(former->inode);
       enter.from = std::move(former->path);
@@ -139,8 +139,9 @@ Task<Result<void>> Sender::send_folder(Step step) {
 Task<Result<MaybeFile>> Sender::find_base(Step& step, Entry& entry) {
   MaybeFile base = std::move(step.before);
   std::string path = base_paths_.of(step.path);
-  if (!base || base->origin != step.after->origin) {
-    MENDFS_CO_TRY(std::optional<Moves::Former> former, co_await moves_.find(step.after->origin));
+  const bool may_be_linked = step.after->attributes.link_count > 1 && sending_.whole.contains(path);
+  if (!base || base->origin != step.after->origin || may_be_linked) {
+    MENDFS_CO_TRY(std::optional<Moves::Former> former, co_await moves_.find(*step.after));
     if (former) {
       MENDFS_CO_TRY(base, co_await see_inode(folder_.files(), former->inode));
       entry.from = path = std::move(former->path);

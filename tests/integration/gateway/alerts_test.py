@@ -1,6 +1,7 @@
 """The alert rules fit the programs and the runbook. promtool cannot see that."""
 
 import re
+import subprocess
 import urllib.request
 
 import cluster
@@ -29,6 +30,8 @@ class Alerts(WithGateway):
         mount_port = self.system.ports.take()
         self.system.mount(options=[f"metrics={mount_port}"])
         self.system.until_writable()
+        with open(ROOT / "tests/compat/level-18-monday.stream", "rb") as stream:
+            subprocess.run([cluster.BIN / "mend", "receive", self.system.mnt / "lab"], stdin=stream, check=True)
         ports = [self.system.metaserver.port, self.system.dataserver(0).port, self.start_gateway().port, mount_port]
         eventually(lambda: not unknown_metrics("mendfs_gateway_clock_offset_seconds", ports), "clocks are compared")
         self.assertEqual(unknown_metrics(RULES + "expr: mendfs_typo > 0", ports), {"mendfs_typo"})

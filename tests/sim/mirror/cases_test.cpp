@@ -105,6 +105,90 @@ TEST_CASE_METHOD(Sites, "a file that cannot be read keeps its older version, and
   check_arrived(report.snapshot);
 }
 
+TEST_CASE_METHOD(Sites, "an interrupted run does not go on over what people have written since", "[cases]") {
+  for (int i = 0; i < 20; ++i) file("/lab/" + std::to_string(i), "old");
+  mirrored();
+  for (int i = 0; i < 20; ++i) done(write_at(*files, "/lab/" + std::to_string(i), 0, std::string(100'000, 'n')));
+  REQUIRE(mirror({.bytes_per_second = 50'000}, 15s).code() == ErrorCode::Interrupted);
+  world.run_for(10min);
+  if (GENERATE(false, true)) {
+    check_arrived(mirrored().snapshot);
+    CHECK(sent < 1'900'000);
+    return;
+  }
+  std::string unsent;
+  for (const auto& [path, one] : done(list_tree(*files, done(find_path(*files, "/copy")).inode)))
+    if (one.size == 3) unsent = path;
+  done(write_at(*files, "/copy" + unsent, 0, "own"));
+  CHECK_THAT(refusal_in(mirror()), Contains("it has changed since"));
+  const mirror::Report report = mirrored({.force = true});
+  check_arrived(report.snapshot);
+  CHECK(read("/copy/.snap/" + report.saved_in + unsent) == "own");
+}
+
+TEST_CASE_METHOD(Sites, "a snapshot that is passed on still says what it lacks", "[cases]") {
+  file("/lab/a", "older");
+  mirrored();
+  remove("/lab/a");
+  file("/lab/a", "newer");
+  destroy("/lab/a");
+  const std::string name = mirrored().snapshot;
+  std::string stream;
+  REQUIRE(with_stream(stream, [&](Loop& loop, client::Filesystem& own, mirror::Wire& wire) {
+            return mirror::send(loop, own, wire, {true, "/copy", {}}, name, "");
+          }).ok());
+  const auto report = with_stream(stream, [&](Loop& loop, client::Filesystem& own, mirror::Wire& wire) {
+    return mirror::receive(loop, own, wire, {false, "/third", {}});
+  });
+  CHECK(report->problems == Names{"/a: it has not arrived"});
+}
+
+TEST_CASE_METHOD(Sites, "a hard link that comes from outside the folder arrives as one", "[cases]") {
+  protocol::LinkRequest link;
+  link.parent = folder("/outside");
+  link.name = "x";
+  link.inode = file("/lab/y", "bytes");
+  done(files->link(link));
+  mirrored();
+  done(rename_path(*files, "/outside", "/lab/inside"));
+  check_arrived(mirrored().snapshot);
+}
+
+TEST_CASE_METHOD(Sites, "--force gives up a snapshot that does not fit", "[cases]") {
+  mirrored();
+  set("/copy", {.quota_bytes = 100'000});
+  file("/lab/large", std::string(400'000, 'x'));
+  CHECK_THAT(refusal_in(mirror()), Contains("with --force it takes a new one"));
+  remove("/lab/large");
+  CHECK_FALSE(mirror().ok());
+  check_arrived(mirrored({.force = true}).snapshot);
+}
+
+TEST_CASE_METHOD(Sites, "a lower --keep frees a target that has too many snapshots", "[cases]") {
+  for (int i = 0; i < 3; ++i) mirrored();
+  for (int i = 3; i < 256; ++i) take(std::to_string(i), "/copy");
+  CHECK_THAT(refusal_in(mirror()), Contains("cannot be taken"));
+  check_arrived(mirrored({.keep = 1}).snapshot);
+}
+
+TEST_CASE_METHOD(Sites, "a run that has lost its lock ends, and the next one goes on", "[cases]") {
+  file("/lab/large", std::string(900'000, 'x'));
+  End source(*this);
+  End target(*this);
+  source.scope.spawn(source.mirror_with(target, {true, "/lab", {.bytes_per_second = 10'000}}));
+  target.scope.spawn(target.mirror_with(source, {false, "/copy", {}}));
+  world.run_for(5s);
+  CHECK_THAT(refusal_in(mirror()), Contains("another mirror"));
+  world.network().block_both_ways(target.process.id(), cluster.meta().id());
+  world.run_for(20s);
+  const std::string name = mirrored().snapshot;
+  world.network().heal_all();
+  REQUIRE(world.run_until([&] { return source.reports && target.reports; }, 5min));
+  CHECK_THAT(refusal_in(*target.reports), Contains("cut off from the metaserver"));
+  check_arrived(name);
+  check_arrived(mirrored().snapshot);
+}
+
 TEST_CASE_METHOD(Sites, "--verify finds what the target cannot read, and sends it again", "[cases]") {
   file("/lab/a", std::string(5000, 'a'));
   CHECK(mirrored({.verify = true}).is_check);

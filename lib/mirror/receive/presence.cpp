@@ -1,0 +1,74 @@
+#include "mirror/receive/presence.h"
+
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "env/future.h"
+#include "mirror/base/change_walk.h"
+#include "mirror/receive/edits.h"
+#include "mirror/receive/progress_note.h"
+
+namespace mendfs::mirror {
+namespace {
+
+constexpr Duration kPresenceEvery = std::chrono::seconds(5);
+/// The last changes of a run come after its last note.
+constexpr Duration kPresenceLagsMax = std::chrono::minutes(1);
+
+/// Returns the metaserver's time: that of a change of the folder.
+Task<Result<WallTime>> touch_folder(Folder& folder) {
+  protocol::SetAttributesRequest nothing;
+  nothing.inode = folder.inode();
+  MENDFS_CO_TRY(const protocol::Attributes touched, co_await folder.files().set_attributes(nothing));
+  co_return touched.ctime;
+}
+
+}  // namespace
+
+Task<Result<void>> Presence::begin() {
+  MENDFS_CO_TRY_VOID(co_await note_once());
+  scope_.spawn(keep_noting());
+  co_return Result<void>();
+}
+
+Task<Result<void>> Presence::note_once() {
+  MENDFS_CO_TRY_VOID(co_await folder_.check_lock());
+  MENDFS_CO_TRY(const WallTime now, co_await touch_folder(folder_));
+  co_return co_await set_note(folder_, std::string(kPresenceName), pack(now, kStreamLevel));
+}
+
+Task<void> Presence::keep_noting() {
+  while (state_.ok()) {
+    co_await sleep_for(folder_.loop(), kPresenceEvery);
+    state_ = co_await note_once();
+  }
+}
+
+Task<Result<bool>> was_changed_in_absence(Folder& folder, InodeNumber base) {
+  const Result<std::string> packed = co_await folder.files().get_xattr(folder.inode(), std::string(kPresenceName));
+  if (packed.code() == ErrorCode::NoAttribute) co_return true;
+  MENDFS_CO_TRY_VOID(packed);
+  const Result<WallTime> present_at = unpack<WallTime>(*packed);
+  if (!present_at.ok()) co_return true;
+  const WallTime until = std::min(*present_at, INT64_MAX / 2) + kPresenceLagsMax.count();
+  MENDFS_CO_TRY(const WallTime now, co_await touch_folder(folder));
+  if (now <= until && now >= *present_at) co_return false;
+  ChangeWalk walk(folder.files(), base, folder.inode());
+  for (;;) {
+    MENDFS_CO_TRY(const std::optional<Step> step, co_await walk.next());
+    if (!step) co_return false;
+    if (!step->after) continue;
+    const protocol::Attributes& shown = step->after->attributes;
+    // Notes move the ctime of the top, and a dead writer's file gets a new one. Such a file has no mode yet.
+    const bool is_unfinished = S_ISREG(shown.mode) && (shown.mode & ALLPERMS) == 0 && shown.uid == 0;
+    const bool has_other_names = !step->before || step->before->attributes.mtime != shown.mtime;
+    if (step->path.empty() ? has_other_names && shown.mtime > until && shown.mtime <= now
+                           : !is_unfinished && shown.ctime > until)
+      co_return true;
+  }
+}
+
+}  // namespace mendfs::mirror

@@ -1,0 +1,30 @@
+// While a receiver changes a folder, it notes every few seconds that it still does. So the next one can tell what an
+// interrupted run has changed from what people changed afterwards. It also watches the folder's lock. Loop thread only.
+#pragma once
+
+#include "mirror/base/folder.h"
+
+namespace mendfs::mirror {
+
+class Presence {
+ public:
+  explicit Presence(Folder& folder) : folder_(folder) {}
+
+  /// Goes on until the object is destroyed.
+  Task<Result<void>> begin();
+  /// Fails once the lock is lost, so another run may be at work.
+  Result<void> check() const { return state_; }
+
+ private:
+  Task<Result<void>> note_once();
+  Task<void> keep_noting();
+
+  Folder& folder_;
+  Result<void> state_;
+  Scope scope_;  // last: its coroutine uses all of the above
+};
+
+/// Returns whether somebody has changed the folder well after the last receiver was present. `base` may be 0.
+Task<Result<bool>> was_changed_in_absence(Folder& folder, InodeNumber base);
+
+}  // namespace mendfs::mirror
