@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "mirror/receive/checker.h"
@@ -50,6 +51,7 @@ class SourceEnd {
   Task<Result<void>> read_offer() {
     MENDFS_CO_TRY(offer_, co_await wire_.expect<Offer>());
     MENDFS_CO_TRY(own_, co_await folder_.snapshots());
+    for (const Offer::Snapshot& one : offer_.snapshots) target_names_.insert(one.name);
     std::erase_if(offer_.snapshots, [&](const Offer::Snapshot& one) { return with_key(own_, one.key) == nullptr; });
     std::vector<SnapshotKey> kept;
     for (auto one = offer_.snapshots.rbegin(); one != offer_.snapshots.rend() && kept.size() < kBasesKept; ++one)
@@ -83,7 +85,7 @@ class SourceEnd {
   }
 
   Task<Result<Snapshot>> send_new(PathSet whole) {
-    MENDFS_CO_TRY(Snapshot snapshot, co_await folder_.take_new(kMirrorPrefix, suffix()));
+    MENDFS_CO_TRY(Snapshot snapshot, co_await folder_.take_new(kMirrorPrefix, suffix(), target_names_));
     Sending sending{snapshot};
     sending.whole = std::move(whole);
     if (!offer_.snapshots.empty()) set_base(sending, offer_.snapshots.back().key);
@@ -103,6 +105,7 @@ class SourceEnd {
   Wire& wire_;
   const Wishes wishes_;
   Offer offer_;  // only with the snapshots that both ends have
+  std::set<std::string> target_names_;
   std::vector<Snapshot> own_;
   std::vector<Report> reports_;
 };

@@ -226,9 +226,10 @@ Task<Result<Snapshot>> Folder::take(std::string name) {
   co_return Error{why.code, fmt::format("{}: the snapshot {} cannot be taken: {}", path_, name, why.message)};
 }
 
-Task<Result<Snapshot>> Folder::take_new(std::string prefix, std::string suffix) {
+Task<Result<Snapshot>> Folder::take_new(std::string prefix, std::string suffix, std::set<std::string> avoided) {
   for (WallTime time = loop_->wall_now();; time += 1'000'000'000) {
     std::string name = name_with_time(prefix, time) + suffix;
+    if (avoided.contains(name)) continue;
     MENDFS_CO_TRY(const std::optional<SnapshotInfo> taken, co_await find_own(name));
     if (!taken) co_return co_await take(std::move(name));
   }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -69,8 +70,9 @@ class Folder {
   Task<Result<Snapshot>> snapshot(std::string name);
   /// Takes it unless it is there, and waits until it is no longer pending.
   Task<Result<Snapshot>> take(std::string name);
-  /// Takes a new one, with the time between `prefix` and `suffix` as its name.
-  Task<Result<Snapshot>> take_new(std::string prefix, std::string suffix = {});
+  /// Takes a new one, with the time between `prefix` and `suffix` as its name. If that is taken, or in `avoided`, it
+  /// names a later second.
+  Task<Result<Snapshot>> take_new(std::string prefix, std::string suffix = {}, std::set<std::string> avoided = {});
   /// It is fine if there is none.
   Task<Result<void>> drop(std::string name);
   Task<Result<protocol::FolderReply>> ask(protocol::FolderOperation operation, std::string after = {});

@@ -267,10 +267,12 @@ struct Hello {
 struct Offer {
   struct Snapshot {
     SnapshotKey key;
+    std::string name;
     std::vector<std::string> lacking;
     template <class V>
     void fields(V& v) {
       v("key", key);
+      v("name", name);
       v("lacking", lacking);
     }
   };

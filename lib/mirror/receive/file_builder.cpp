@@ -83,7 +83,7 @@ Task<Result<void>> FileBuilder::put(FileState state, MaybeFile from, bool is_sam
     co_return Result<void>();
   }
   MENDFS_CO_TRY_VOID(co_await clear_name());
-  if (is_same && from->attributes.link_count > 1) {
+  if (is_same && (entry_.link != 0 || from->attributes.link_count > 1)) {
     MENDFS_CO_TRY(const bool has_linked, co_await link_original(*from, state));
     if (has_linked) co_return Result<void>();
   }

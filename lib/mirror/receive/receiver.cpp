@@ -85,7 +85,7 @@ Task<Result<Offer>> Receiver::offer() {
   Offer offer;
   offer.target = folder_.tag();
   MENDFS_CO_TRY(const std::vector<Snapshot> all, co_await folder_.snapshots());
-  for (const Snapshot& snapshot : all) offer.snapshots.push_back({snapshot.key, snapshot.lacking()});
+  for (const Snapshot& snapshot : all) offer.snapshots.push_back({snapshot.key, snapshot.name, snapshot.lacking()});
   if (begun_) offer.begun = Offer::Begun{begun_->arrival.key, begun_->base, begun_->whole, begun_->position};
   co_return offer;
 }

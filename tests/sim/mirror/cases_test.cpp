@@ -186,7 +186,8 @@ TEST_CASE_METHOD(Sites, "a run that has lost its lock ends, and the next one goe
   REQUIRE(world.run_until([&] { return source.reports && target.reports; }, 5min));
   CHECK_THAT(refusal_in(*target.reports), Contains("cut off from the metaserver"));
   check_arrived(name);
-  check_arrived(mirrored().snapshot);
+  // Its last writes have reached the folder.
+  check_arrived(mirrored({.force = true}).snapshot);
 }
 
 TEST_CASE_METHOD(Sites, "--verify finds what the target cannot read, and sends it again", "[cases]") {

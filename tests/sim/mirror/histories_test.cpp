@@ -47,6 +47,12 @@ TEST_CASE("a mirror goes on after kills and power cuts, and shows only whole sna
   int kill_count = 0;
   for (int round = 0; round < 3; ++round) {
     sites.done(change_tree(*sites.files, random, "/lab", 70));
+    for (int i = 0; i < 3; ++i) {
+      const std::string path = "/lab/large" + std::to_string(i);
+      if (!run(sites.world, find_path(*sites.files, path)).ok()) sites.file(path, "");
+      (void)run(sites.world, write_at(*sites.files, path, random.below(900'000),
+                                      std::string(1'500'000, static_cast<char>(round + 1))));
+    }
     for (Reports reports = Error(); !reports.ok();) {
       const Duration limit = std::chrono::milliseconds(random.below(30'000));
       bool is_cut = false;
