@@ -234,15 +234,15 @@ Task<Result<void>> Sender::add(Record record) {
 }
 
 Task<Result<void>> Sender::write_ahead(std::size_t count_max) {
-  if (total_) {
-    Record total = Total{*std::exchange(total_, std::nullopt)};
-    MENDFS_CO_TRY_VOID(co_await wire_.put(std::move(total)));
-  }
   while (!ahead_.empty() &&
          (ahead_.size() > count_max || bytes_ahead_ > kBytesAheadMax || ahead_.front().record.ready())) {
     MENDFS_CO_TRY(Record record, co_await ahead_.front().record);
     bytes_ahead_ -= ahead_.front().size;
     ahead_.pop_front();
+    if (total_) {
+      Record total = Total{*std::exchange(total_, std::nullopt)};
+      MENDFS_CO_TRY_VOID(co_await wire_.put(std::move(total)));
+    }
     MENDFS_CO_TRY_VOID(co_await wire_.put(std::move(record)));
   }
   co_return Result<void>();

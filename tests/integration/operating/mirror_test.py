@@ -5,8 +5,8 @@ import signal
 import stat
 import subprocess
 
-import acls
 import cluster
+from acls import DEFAULT, FOR_NOBODY
 from cluster import Scenario, eventually
 from manifest import content_of
 from two_sites import Site
@@ -31,7 +31,7 @@ def tree_of(folder):
 
 def fill(lab):
     (lab / "papers").mkdir(parents=True)
-    os.setxattr(lab / "papers", acls.DEFAULT, acls.FOR_NOBODY)
+    os.setxattr(lab / "papers", DEFAULT, FOR_NOBODY)
     (lab / "papers" / ODD_NAME).write_bytes(b"odd")
     (lab / "papers/draft").write_bytes(content_of(3000))
     os.setxattr(lab / "papers/draft", "user.colour", b"\0red")
@@ -70,7 +70,7 @@ class Mirror(Scenario):
         self.assertLess(pulled["bytes"], 20_000)
         self.assert_arrived(pulled)
         [kept] = self.second.answer("snapshot", "list", "/lab")["snapshots"]
-        self.assertIsNotNone(kept["held_until"])
+        self.assertIsNotNone(kept["held_until_ns"])
         self.assertIn(f"received     /lab has {kept['name']}, taken", self.second.mend("status").stdout.decode())
 
         (self.copy / "since").write_text("written at the second site")
@@ -138,7 +138,7 @@ class Mirror(Scenario):
         self.assertEqual((monday / "papers" / ODD_NAME).read_bytes(), b"odd")
         self.assertEqual((monday / "sparse").read_bytes(), bytes(8 * MIB) + b"end")
         self.assertEqual(stat.S_IMODE((monday / "sparse").stat().st_mode), 0o4750)
-        self.assertEqual(os.getxattr(monday / "papers", acls.DEFAULT), acls.FOR_NOBODY)
+        self.assertEqual(os.getxattr(monday / "papers", DEFAULT), FOR_NOBODY)
         self.assertEqual(sorted(os.listdir(tuesday)), ["linked", "published", "sparse"])
         self.assertEqual((tuesday / "linked").read_bytes(), content_of(3000) + b"more")
         self.assertTrue((tuesday / "linked").samefile(tuesday / "published/draft"))
