@@ -16,8 +16,6 @@ namespace {
 constexpr const char* kMirrorPrefix = "mirror-";
 /// The source keeps so many of the snapshots that the target has. The older one serves if the target loses the newer.
 constexpr std::size_t kBasesKept = 2;
-/// One that was begun, a new one, its check, and one more for what that has found.
-constexpr std::size_t kStreamsMax = 4;
 
 /// A held one stays.
 Task<Result<void>> drop_unless_held(Folder& folder, std::string name) {
@@ -110,35 +108,44 @@ class SourceEnd {
   std::vector<Report> reports_;
 };
 
-Task<Result<void>> drop_oldest(Folder& folder, std::uint32_t keep) {
+/// Deletes the oldest snapshots that mirrors have brought from the folder that `head` is of, but not its base.
+Task<Result<void>> drop_oldest(Folder& folder, Head head, std::uint32_t keep) {
   MENDFS_CO_TRY(std::vector<Snapshot> all, co_await folder.snapshots());
-  std::erase_if(all, [](const Snapshot& one) { return !one.arrival || !one.arrival->is_mirrored; });
+  std::erase_if(all, [&](const Snapshot& one) {
+    return !one.arrival || !one.arrival->is_mirrored || !is_same_folder(one.key, head.key);
+  });
   all.resize(all.size() - std::min<std::size_t>(all.size(), std::max(keep, 1U)));
-  for (const Snapshot& one : all) MENDFS_CO_TRY_VOID(co_await drop_unless_held(folder, one.name));
+  for (const Snapshot& one : all)
+    if (one.key != head.base) MENDFS_CO_TRY_VOID(co_await drop_unless_held(folder, one.name));
   co_return Result<void>();
 }
 
 Task<Result<std::vector<Report>>> run_target(Folder& folder, Wire& wire, Wishes wishes) {
   MENDFS_CO_TRY_VOID(co_await folder.lock());
-  // An earlier run may have failed for want of what this frees.
-  MENDFS_CO_TRY_VOID(co_await drop_oldest(folder, wishes.keep));
   Receiver receiver(folder, wire, Receiver::Source::Mirror, wishes);
   MENDFS_CO_TRY_VOID(co_await receiver.recover());
   std::vector<Report> reports;
+  // A new snapshot, its check, and one more for what that has found. A source must not push out the target's history.
+  int streams_left = wishes.verify ? 3 : 1;
+  Head last;
   for (;;) {
     MENDFS_CO_TRY(Offer offer, co_await receiver.offer());
     MENDFS_CO_TRY_VOID(co_await wire.put_now(std::move(offer)));
     MENDFS_CO_TRY(Record first, co_await wire.next());
     if (std::holds_alternative<End>(first) && !reports.empty()) break;
-    Head* const head = std::get_if<Head>(&first);
-    if (head == nullptr || reports.size() == kStreamsMax) co_return Wire::out_of_turn();
-    Task<Result<Report>> taking = head->is_check ? check_stream(folder, wire, *head) : receiver.receive(*head);
+    if (!std::holds_alternative<Head>(first)) co_return Wire::out_of_turn();
+    last = std::get<Head>(std::move(first));
+    if ((!last.is_resumed || last.is_check) && streams_left-- == 0) co_return Wire::out_of_turn();
+    // An earlier run may have failed for want of what this frees.
+    if (last.base) MENDFS_CO_TRY_VOID(co_await drop_oldest(folder, last, wishes.keep));
+    Task<Result<Report>> taking = last.is_check ? check_stream(folder, wire, last) : receiver.receive(last);
     MENDFS_CO_TRY(Report report, co_await std::move(taking));
     if (report.was_there) co_return Wire::out_of_turn();
     reports.push_back(report);
     MENDFS_CO_TRY_VOID(co_await wire.put(std::move(report)));
   }
-  MENDFS_CO_TRY_VOID(co_await drop_oldest(folder, wishes.keep));
+  last.base.reset();
+  MENDFS_CO_TRY_VOID(co_await drop_oldest(folder, std::move(last), wishes.keep));
   co_return reports;
 }
 

@@ -47,6 +47,10 @@ Result<void> find_sides(MirrorOptions& options) {
   options.path = options.is_push ? source.path : target.path;
   if (options.timer && options.wishes.force)
     return Error{ErrorCode::InvalidArgument, "--force is for one run, and not for a timer"};
+  if (const std::int64_t every = options.timer.value_or(0);
+      every > 0 && options.wishes.hold / every > mirror::Wishes::kKeepMax)
+    return Error{ErrorCode::InvalidArgument,
+                 "over 200 snapshots would be held at once: shorten --hold, or run it less often"};
   if (trimmed(options.ssh).empty()) return Error{ErrorCode::InvalidArgument, "--ssh needs a program"};
   if (std::string refusal = refusal_of_local_path(options.path); !refusal.empty())
     return Error{ErrorCode::InvalidArgument, std::move(refusal)};

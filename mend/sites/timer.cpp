@@ -36,7 +36,8 @@ std::string quoted_for_systemd(const std::string& word) {
 TimerUnits make_timer_units(const std::string& source, const std::string& target,
                             const std::vector<std::string>& command, Duration every) {
   TimerUnits units;
-  units.name = fmt::format("mendfs-mirror-{:08x}", checksum64(bytes_of(source + '\0' + target)) >> 32);
+  // The package gives each unit named mendfs-* the user and the limits of a server.
+  units.name = fmt::format("mend-mirror-{:08x}", checksum64(bytes_of(source + '\0' + target)) >> 32);
   std::string line;
   for (const std::string& word : command) line += (line.empty() ? "" : " ") + quoted_for_systemd(word);
   units.service = fmt::format(
@@ -65,6 +66,8 @@ Result<void> remove_timer(const TimerUnits& units) {
     return Error{ErrorCode::Refused, "this host has no timer for these two folders: see systemctl list-timers"};
   const HostWorker worker(false);
   MENDFS_TRY_VOID(worker.run({"systemctl", "disable", "--quiet", "--now", timer}, "the timer has not stopped"));
+  // A last run that has failed would keep the host "degraded".
+  (void)worker.run({"systemctl", "reset-failed", units.name + ".*"}, "");
   for (const std::string& unit : {timer, units.name + ".service"}) MENDFS_TRY_VOID(remove_local_file(unit_path(unit)));
   return worker.run({"systemctl", "daemon-reload"}, "systemd still knows the timer");
 }

@@ -32,24 +32,25 @@ Task<Result<void>> Arrivals::read_all() {
 Result<bool> Arrivals::read_some() {
   for (const SnapshotId id : std::exchange(pending_, {})) {
     MENDFS_TRY(const std::optional<SnapshotRecord> snapshot, leading_.names.snapshot(id));
-    if (snapshot) MENDFS_TRY_VOID(read(*snapshot));
+    if (snapshot && !read(*snapshot).ok()) pending_.push_back(id);
   }
   MENDFS_TRY(const auto page, leading_.names.snapshots(read_until_, kArrivalsReadAtOnce));
   for (const auto& [id, snapshot] : page) {
-    MENDFS_TRY_VOID(read(snapshot));
+    if (!read(snapshot).ok()) pending_.push_back(id);
     read_until_ = id;
   }
   return page.size() < kArrivalsReadAtOnce;
 }
 
 Result<void> Arrivals::read(const SnapshotRecord& snapshot) {
-  if (snapshot.state == SnapshotState::Pending) pending_.push_back(snapshot.id);
-  if (snapshot.state != SnapshotState::Shown) return {};
+  if (snapshot.is_deleted()) return {};
   MENDFS_TRY(const protocol::Attributes top, leading_.names.directory_in(snapshot, snapshot.folder));
   MENDFS_TRY(const SeenInode seen, leading_.names.see(top.inode));
   if (const std::optional<protocol::Arrival> one = protocol::find_arrival(snapshot.name, seen.xattrs)) {
     const Duration every(std::clamp<std::int64_t>(one->every, 0, protocol::kHoldMax));
-    by_folder_[snapshot.folder][snapshot.id] = {one->name, one->time, every, one->is_mirrored, one->lacking.empty()};
+    // A source whose clock is ahead must not look fresh for ever.
+    const WallTime time = std::min(one->time, snapshot.time);
+    by_folder_[snapshot.folder][snapshot.id] = {one->name, time, every, one->is_mirrored, one->lacking.empty()};
   }
   return {};
 }
@@ -75,9 +76,9 @@ Result<std::optional<std::vector<answers::MirrorStatus>>> Arrivals::describe() {
     MENDFS_TRY_VOID(forget_deleted(snapshots));
     if (snapshots.empty()) continue;
     const Received& newest = snapshots.rbegin()->second;
-    MENDFS_TRY(const std::string path, leading_.names.path_of(folder));
+    const Result<std::string> path = leading_.names.path_of(folder);
     answers::MirrorStatus& one = (all ? *all : all.emplace()).emplace_back();
-    one.path = path.empty() ? "/" : path;
+    one.path = !path.ok() ? "folder " + std::to_string(folder) : path->empty() ? "/" : *path;
     one.name = newest.name;
     one.age_seconds = whole_seconds(Duration(now - std::min(std::max<WallTime>(newest.time, 0), now)));
     one.is_whole = newest.is_whole;

@@ -106,6 +106,9 @@ Task<Result<Folder>> Folder::open(Loop& loop, client::Filesystem& files, std::st
     } else {
       folder.inode_ = as_directory(next);
     }
+    if (folder.inode_ == 0 && &name != &names.back())
+      co_return Error{ErrorCode::NotFound,
+                      fmt::format("{}: there is no folder {} on the way to it", folder.path_, name)};
     if (folder.inode_ == 0)
       co_return Error{ErrorCode::NotFound, folder.path_ + ": there is no such folder in this filesystem"};
   }
@@ -231,7 +234,11 @@ Task<Result<Snapshot>> Folder::take_new(std::string prefix, std::string suffix, 
     std::string name = name_with_time(prefix, time) + suffix;
     if (avoided.contains(name)) continue;
     MENDFS_CO_TRY(const std::optional<SnapshotInfo> taken, co_await find_own(name));
-    if (!taken) co_return co_await take(std::move(name));
+    if (taken) continue;
+    Result<Snapshot> snapshot = co_await take(name);
+    // Otherwise each try would leave a pending one.
+    if (snapshot.code() == ErrorCode::Unavailable) (void)co_await drop(std::move(name));
+    co_return snapshot;
   }
 }
 

@@ -42,6 +42,9 @@ struct Snapshot {
 
   std::vector<std::string> lacking() const { return arrival ? arrival->lacking : std::vector<std::string>(); }
 };
+inline bool is_same_folder(const SnapshotKey& one, const SnapshotKey& other) {
+  return one.cluster == other.cluster && one.folder == other.folder;
+}
 /// Returns null if none has the key.
 const Snapshot* with_key(const std::vector<Snapshot>& all, const std::optional<SnapshotKey>& key);
 

@@ -84,7 +84,7 @@ Task<Result<void>> Applier::apply(Record record) {
 Task<Result<void>> Applier::enter_top() {
   client::Filesystem& files = folder_.files();
   auto top = std::make_shared<Directory>(folder_.loop());
-  top->site = {folder_.inode(), false, options_.base, options_.base, false, 0, options_.removal};
+  top->site = {folder_.inode(), false, options_.base, options_.base, false, 0};
   top->is_new = options_.base == 0;
   MENDFS_CO_TRY(const MaybeFile before, co_await find_name(files, options_.base, std::string()));
   if (before) top->before = state_of(*before);
@@ -92,7 +92,7 @@ Task<Result<void>> Applier::enter_top() {
   if (!options_.from.places.empty()) {
     links_ = as_directory(links);
   } else if (top->is_new) {
-    MENDFS_CO_TRY_VOID(co_await empty_directory(folder_, folder_.inode(), options_.removal));
+    MENDFS_CO_TRY_VOID(co_await empty_directory(folder_, folder_.inode(), Removal::ToTrash));
     top->site.is_empty = true;
   } else {
     MENDFS_CO_TRY_VOID(
@@ -122,7 +122,7 @@ Task<Result<void>> Applier::enter(Enter enter) {
   site.directory = as_directory(live);
   site.is_empty = site.directory == 0 || (directory->is_new && !is_on_way(enter.place));
   if (site.is_empty) {
-    MENDFS_CO_TRY_VOID(co_await remove_tree(folder_, above.directory, name, std::move(live), above.removal));
+    MENDFS_CO_TRY_VOID(co_await remove_tree(folder_, above.directory, name, std::move(live), Removal::ToTrash));
     FileState closed;
     closed.mode = S_IFDIR;
     MENDFS_CO_TRY(const protocol::Attributes made, co_await files.make(make_request(above.directory, name, closed)));
@@ -165,7 +165,7 @@ Task<Result<void>> Applier::remove(std::shared_ptr<Directory> directory, std::st
   const Site& site = directory->site;
   MENDFS_CO_TRY(MaybeFile live, co_await find_name(folder_.files(), site.directory, name));
   MENDFS_CO_TRY(const MaybeFile before, co_await find_name(folder_.files(), site.base_directory, name));
-  const Result<void> removed = co_await remove_tree(folder_, site.directory, name, std::move(live), site.removal);
+  const Result<void> removed = co_await remove_tree(folder_, site.directory, name, std::move(live), Removal::ToTrash);
   if (!removed.ok()) co_return about(path, removed.error());
   count_change(*directory, path, before, std::nullopt);
   done_.lacking.remove(path);

@@ -1,4 +1,5 @@
-// Applies the records from the Enter of the top to its Leave to a folder, many files at a time. Loop thread only.
+// Applies the records from the Enter of the top to its Leave to a folder, many files at a time. What it removes goes to
+// the trash, as somebody may have written it after the last snapshot. Loop thread only.
 #pragma once
 
 #include <cstdint>
@@ -24,7 +25,6 @@ class Applier {
     PathSet base_lacking = {};
     /// Hard links are gathered in a folder of this name at the top, which the caller removes in the end.
     std::string links_name;
-    Removal removal = Removal::Final;
     Position from = {};
   };
   /// Of all records that are settled.

@@ -71,7 +71,7 @@ Task<Result<void>> FileBuilder::clear_name() {
     MENDFS_CO_TRY(live_, co_await find_name(files(), site_.directory, entry_.place.name));
   }
   MaybeFile found = std::exchange(live_, std::nullopt);
-  co_return co_await remove_tree(folder_, site_.directory, entry_.place.name, std::move(found), site_.removal);
+  co_return co_await remove_tree(folder_, site_.directory, entry_.place.name, std::move(found), Removal::ToTrash);
 }
 
 Task<Result<void>> FileBuilder::put(FileState state, MaybeFile from, bool is_same, std::uint64_t keep) {

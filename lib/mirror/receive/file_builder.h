@@ -20,7 +20,6 @@ struct Site {
   bool is_base_lacking = false;  // the file that the entry names as its base is not the sender's
   /// This directory has a name for each Entry::link that is done.
   InodeNumber links = 0;
-  Removal removal = Removal::Final;
 };
 
 class FileBuilder {

@@ -18,6 +18,8 @@ namespace {
 using Stage = ProgressNote::Stage;
 
 constexpr Duration kSaveProgressEvery = std::chrono::seconds(4);
+/// Of the 256 that a folder may have, some stay free for --force and for a rollback, even if all others are held.
+constexpr std::ptrdiff_t kTargetSnapshotsMax = 250;
 /// A rollback makes new inodes. So the run after it is measured against a snapshot of its own.
 constexpr const char* kOwnBaseName = "mend-base";
 
@@ -90,10 +92,10 @@ Task<Result<Offer>> Receiver::offer() {
   co_return offer;
 }
 
-Task<Result<std::string>> Receiver::return_to(std::optional<Snapshot> base, Report& report) {
+Task<Result<std::string>> Receiver::return_to(std::optional<Snapshot> base, bool may_replace, Report& report) {
   MENDFS_CO_TRY(const std::optional<std::string> changed, co_await find_change(folder_, base ? base->top : 0));
   if (!changed) co_return base ? base->name : std::string();
-  if (!wishes_.force) {
+  if (!may_replace) {
     const std::string what = folder_.path() + *changed;
     const std::string why =
         base ? fmt::format("it has changed since the snapshot {}, as in {}", base->name, what)
@@ -114,6 +116,9 @@ Task<Result<ProgressNote>> Receiver::prepare(Head head, std::vector<Snapshot> al
   const auto has_name = [&](const Snapshot& one) { return one.name == head.name && !one.is_inherited; };
   if (std::ranges::any_of(all, has_name) || head.name == kOwnBaseName)
     co_return refusal(folder_, fmt::format("it has another snapshot named {}. Use another folder", head.name));
+  if (std::ranges::count(all, false, &Snapshot::is_inherited) >= kTargetSnapshotsMax)
+    co_return refusal(folder_,
+                      fmt::format("it has {} snapshots or more. Delete some, or lower --keep", kTargetSnapshotsMax));
   const Snapshot* const base = with_key(all, head.base);
   if (head.base && base == nullptr)
     co_return refusal(
@@ -134,11 +139,15 @@ Task<Result<ProgressNote>> Receiver::prepare(Head head, std::vector<Snapshot> al
       note.base_name = begun_->base_name;
     } else {
       std::optional<Snapshot> wanted = base != nullptr ? std::optional(*base) : std::nullopt;
-      MENDFS_CO_TRY(note.base_name, co_await return_to(std::move(wanted), report));
+      // The source has lost the snapshot that was begun, and nobody else has changed the folder.
+      const bool is_given_up = begun_ && begun_->base == head.base && is_same_folder(begun_->arrival.key, head.key);
+      MENDFS_CO_TRY(note.base_name, co_await return_to(std::move(wanted), wishes_.force || is_given_up, report));
     }
   }
   note.arrival.is_mirrored = source_ == Source::Mirror;
-  note.arrival.every = wishes_.every;
+  // A run by hand does not end a timer.
+  const bool has_arrival = base != nullptr && base->arrival;
+  note.arrival.every = wishes_.every == 0 && has_arrival ? base->arrival->every : wishes_.every;
   note.hold = wishes_.hold;
   note.has_failed = false;
   co_return note;
@@ -156,8 +165,7 @@ Task<Result<Report>> Receiver::receive(Head head) {
   if (const Snapshot* const base = with_key(all, head.base)) options.base_lacking.add_all(base->lacking());
   options.links_name = links_name_of(head.key);
   options.from = note.position;
-  // What it removes may be in no snapshot, unless the folder was just found to be like one.
-  if (std::exchange(begun_, std::nullopt) || !done.report.saved_in.empty()) options.removal = Removal::ToTrash;
+  begun_.reset();
   inherited_lack_ = head.lacking;
   done.sum = note.sum;
   done.lacking.add_all(note.arrival.lacking);

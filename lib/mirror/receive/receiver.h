@@ -33,7 +33,7 @@ class Receiver {
   /// Makes the folder ready, and returns the note to go on with.
   Task<Result<ProgressNote>> prepare(Head head, std::vector<Snapshot> all, Report& report);
   /// Returns the name of a snapshot that the folder is like now, with the content of `base`.
-  Task<Result<std::string>> return_to(std::optional<Snapshot> base, Report& report);
+  Task<Result<std::string>> return_to(std::optional<Snapshot> base, bool may_replace, Report& report);
   /// Returns the note of an interrupted run, if this one can go on with it.
   Task<Result<std::optional<ProgressNote>>> find_begun();
   /// From the first change of the folder to the note that all is applied.

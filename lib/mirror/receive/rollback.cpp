@@ -56,8 +56,6 @@ Task<Result<RolledBack>> roll_back(Folder& folder, Snapshot present, Snapshot to
   Applier::Options options;
   options.base = to.top;
   const std::string links_name = options.links_name = fmt::format(".mend-links-{:x}", present.key.id);
-  // What a program writes from now on is in no snapshot.
-  options.removal = Removal::ToTrash;
   Applier applier(folder, std::move(options), Applier::Done());
   ChangeWalk walk(folder.files(), present.top, to.top);
   for (;;) {

@@ -104,9 +104,10 @@ class Mirror(Scenario):
         def said(*words, ssh=self.second.ssh()):
             return self.refusal(self.first.command("mirror", "--ssh", ssh, "--", *words))
         self.assertEqual(said("/lab", "/copy")[0], 2)
+        self.assertIn("shorten --hold", self.refusal(self.first.command(*self.push("--every", "15m", "--hold", "30d")))[1])
         self.assertEqual(said("/lab", "-oProxyCommand=x:/lab"), (2, "mend: '-oProxyCommand=x' is no name of a host"))
         self.assertEqual(said("/typo", "site2:/lab"), (1, "mend: /typo: there is no such folder in this filesystem"))
-        self.assertEqual(said("/lab", "site2:/a/b"), (1, "mend: site2: /a/b: there is no such folder in this filesystem"))
+        self.assertEqual(said("/lab", "site2:/a/b"), (1, "mend: site2: /a/b: there is no folder a on the way to it"))
         self.assertRegex(said("/lab", "site2:/lab", ssh="false")[1], "connection to mend on site2 has failed")
         self.second.authorize('restrict,command="mend mirror-end --pull-only /lab"')
         self.assertEqual(said("/lab", "site2:/lab"), (1, "mend: site2: this key of ssh may only pull /lab"))

@@ -166,9 +166,28 @@ TEST_CASE_METHOD(Sites, "--force gives up a snapshot that does not fit", "[cases
 
 TEST_CASE_METHOD(Sites, "a lower --keep frees a target that has too many snapshots", "[cases]") {
   for (int i = 0; i < 3; ++i) mirrored();
-  for (int i = 3; i < 256; ++i) take(std::to_string(i), "/copy");
-  CHECK_THAT(refusal_in(mirror()), Contains("cannot be taken"));
+  for (int i = 3; i < 250; ++i) take(std::to_string(i), "/copy");
+  CHECK_THAT(refusal_in(mirror()), Contains("lower --keep"));
   check_arrived(mirrored({.keep = 1}).snapshot);
+}
+
+TEST_CASE_METHOD(Sites, "a mirror into the wrong folder deletes nothing there", "[cases]") {
+  file("/lab/a", "a");
+  for (int i = 0; i < 3; ++i) mirrored();
+  folder("/other");
+  CHECK_THAT(refusal_in(mirror({.keep = 1}, 1h, "/other")), Contains("no snapshot in common"));
+  CHECK(snapshots("/copy").size() == 3);
+  mirrored({.keep = 1, .force = true}, "/other");
+  CHECK(snapshots("/copy").size() == 5);
+}
+
+TEST_CASE_METHOD(Sites, "a mirror goes on by itself if the source has lost the snapshot that was begun", "[cases]") {
+  mirrored();
+  file("/lab/a", "");
+  done(write_at(*files, "/lab/a", 0, std::string(4u << 20, 'a')));
+  REQUIRE(mirror({.bytes_per_second = 200'000}, 12s).code() == ErrorCode::Interrupted);
+  REQUIRE(ask(folder_op::DeleteSnapshot{snapshots("/lab").back()}, "/lab").ok());
+  check_arrived(mirrored().snapshot);
 }
 
 TEST_CASE_METHOD(Sites, "a run that has lost its lock ends, and the next one goes on", "[cases]") {

@@ -31,6 +31,7 @@ TEST_CASE("each word of a timer's command stays one word") {
       make_timer_units("/a", "b:/c", {"/usr/bin/mend", "/a \"%n\" $X\n\\"}, std::chrono::minutes(15));
   CHECK_THAT(units.service, Catch::EndsWith("\nExecStart=\"/usr/bin/mend\" \"/a \\x22%%n\\x22 $$X\\x0a\\x5c\"\n"));
   CHECK_THAT(units.timer, Catch::Contains("\nOnUnitActiveSec=900\n"));
+  CHECK_FALSE(units.name.starts_with("mendfs-"));
   CHECK(units.name != make_timer_units("b:/c", "/a", {}, {}).name);
 }
 
