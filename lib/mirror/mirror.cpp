@@ -172,7 +172,7 @@ Task<Result<Report>> send_named(Folder& folder, Wire& wire, Wishes wishes, std::
     MENDFS_CO_TRY(const SeenFile earlier, co_await see_inode(folder.files(), sending.base->top));
     MENDFS_CO_TRY(const SeenFile later, co_await see_inode(folder.files(), sending.snapshot.top));
     if (earlier.attributes.change >= later.attributes.change)
-      co_return Error{ErrorCode::InvalidArgument, "--since names a snapshot that is older than the one that is sent"};
+      co_return Error{ErrorCode::InvalidArgument, "--since needs a snapshot from before the one that is sent"};
   }
   sending.wants_total = wishes.wants_total;
   wire.limit(wishes.bytes_per_second);
@@ -198,8 +198,7 @@ Task<Result<Report>> send(Loop& loop, client::Filesystem& files, Wire& wire, Hel
 Task<Result<Report>> receive(Loop& loop, client::Filesystem& files, Wire& wire, Hello own) {
   MENDFS_CO_TRY(Head head, co_await wire.expect<Head>());
   if (head.is_check) co_return Wire::out_of_turn();
-  const auto if_missing = head.base ? Folder::IfMissing::Fail : Folder::IfMissing::Make;
-  MENDFS_CO_TRY(Folder folder, co_await Folder::open(loop, files, own.path, if_missing));
+  MENDFS_CO_TRY(Folder folder, co_await Folder::open(loop, files, own.path, Folder::IfMissing::Make));
   MENDFS_CO_TRY_VOID(co_await folder.lock());
   Receiver receiver(folder, wire, Receiver::Source::File, own.wishes);
   MENDFS_CO_TRY_VOID(co_await receiver.recover());

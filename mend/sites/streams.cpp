@@ -67,9 +67,8 @@ Task<Outcome> run_rollback(Choice* choice, Servers* servers, StreamOptions optio
     co_return refuse({done.code(), done.error().message + rest});
   }
   const mirror::Report& report = done->report;
-  std::string lines = fmt::format("{} is as in {}: {} put back{}\n{}", as_one_line(options.path),
-                                  as_one_line(options.snapshot), count_of(report.file_count, "file", "files"),
-                                  report.problem_count == 0 ? "." : ", but not these:", describe_problems(report));
+  std::string lines = fmt::format("{} is as in {}{}\n{}", as_one_line(options.path), as_one_line(options.snapshot),
+                                  report.problem_count == 0 ? "." : ", but for these:", describe_problems(report));
   if (done->copied_size > 0) lines += bytes_text(done->copied_size) + " could not be cloned, and were copied.\n";
   nlohmann::ordered_json json;
   json["saved_in"] = saved_in;

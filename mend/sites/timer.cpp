@@ -45,7 +45,7 @@ TimerUnits make_timer_units(const std::string& source, const std::string& target
       "[Service]\nType=oneshot\nUser=root\nExecStart={}\n",
       line);
   units.timer = fmt::format(
-      "[Unit]\nDescription=mendfs mirror\n\n[Timer]\nOnActiveSec=1\nOnUnitActiveSec={}\nAccuracySec=1\n\n"
+      "[Unit]\nDescription=mendfs mirror\n\n[Timer]\nOnBootSec=60\nOnUnitActiveSec={}\nAccuracySec=1\n\n"
       "[Install]\nWantedBy=timers.target\n",
       every / std::chrono::seconds(1));
   return units;
@@ -57,7 +57,8 @@ Result<void> install_timer(const TimerUnits& units) {
   MENDFS_TRY_VOID(write_whole(unit_path(timer), units.timer, FileRights()));
   const HostWorker worker(false);
   MENDFS_TRY_VOID(worker.run({"systemctl", "enable", "--quiet", timer}, "the timer is not enabled"));
-  return worker.run({"systemctl", "restart", timer}, "the timer has not started");
+  MENDFS_TRY_VOID(worker.run({"systemctl", "restart", timer}, "the timer has not started"));
+  return worker.run({"systemctl", "start", "--no-block", units.name + ".service"}, "the first run has not started");
 }
 
 Result<void> remove_timer(const TimerUnits& units) {

@@ -127,7 +127,9 @@ Task<Result<void>> Folder::lock() {
     if (outcome == client::LockOutcome::Granted) co_return Result<void>();
     co_await sleep_for(*loop_, kAskAgainAfter);
   }
-  co_return Error{ErrorCode::Busy, path_ + ": another mirror, receive or rollback is at work there"};
+  co_return Error{ErrorCode::Busy, path_ +
+                                       ": another mirror, receive or rollback is at work there. mend locks names its "
+                                       "process. One whose other site is lost ends within two minutes"};
 }
 
 Task<Result<void>> Folder::check_lock() {

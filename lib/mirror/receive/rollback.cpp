@@ -40,9 +40,10 @@ Task<Result<void>> check_rollback(Folder& folder, InodeNumber to) {
       MENDFS_CO_TRY(const MaybeFile one, co_await find_name(folder.files(), live, name));
       MENDFS_CO_TRY(const MaybeFile other, co_await find_name(folder.files(), then, name));
       if (one && (!other || other->origin != one->origin))
-        co_return Error{ErrorCode::NotEmpty,
-                        fmt::format("{}{} would be removed, and has snapshots of its own. Move it out of {} first",
-                                    folder.path(), path, folder.path())};
+        co_return Error{
+            ErrorCode::NotEmpty,
+            fmt::format("{}{} would be removed, and has snapshots of its own. Move it out of {} first, or delete those",
+                        folder.path(), path, folder.path())};
       live = as_directory(one);
       then = as_directory(other);
     }
