@@ -63,9 +63,8 @@ Task<Result<void>> Wire::put(Record record) {
 }
 
 Task<Result<void>> Wire::put_now(Record record) {
-  watch(record);
-  writer_.add(record);
-  return write(writer_.take());
+  MENDFS_CO_TRY_VOID(co_await put(std::move(record)));
+  co_return co_await write(writer_.take());
 }
 
 Task<Result<void>> Wire::end() { return write(writer_.end()); }

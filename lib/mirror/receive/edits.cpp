@@ -73,7 +73,7 @@ Task<Result<void>> set_state(client::Filesystem& files, InodeNumber inode, FileS
     request.value = std::move(xattr.value);
     MENDFS_CO_TRY_VOID(co_await files.set_xattr(std::move(request)));
   }
-  MENDFS_CO_TRY_VOID(co_await files.set_attributes(std::move(rest)));
+  MENDFS_CO_TRY_VOID(co_await files.set_attributes(rest));
   co_return Result<void>();
 }
 
@@ -133,7 +133,8 @@ Task<Result<void>> empty_directory(Folder& folder, InodeNumber directory, Remova
     if (page.entries.empty() && !stack.empty())
       removals.push_back(remove_one(files, last.parent, last.name, true, removal));
     const std::vector<Result<void>> results = co_await all_of(folder.loop(), std::move(removals));
-    for (const Result<void>& result : results) MENDFS_CO_TRY_VOID(result);
+    for (const Result<void>& result : results)
+      if (!result.ok()) co_return result;
   }
   co_return Result<void>();
 }

@@ -105,7 +105,7 @@ Task<Result<bool>> FileBuilder::link_original(SeenFile from, FileState state) {
   if (code == ErrorCode::NotFound || code == ErrorCode::StaleHandle || code == ErrorCode::CrossDevice ||
       code == ErrorCode::TooManyLinks)
     co_return false;
-  MENDFS_CO_TRY_VOID(linked);
+  if (!linked.ok()) co_return linked.error();
   inode_ = from.origin;
   present_ = std::move(state);
   co_return true;
@@ -152,7 +152,7 @@ Task<Result<void>> FileBuilder::resize(std::uint64_t size) {
   protocol::SetAttributesRequest request;
   request.inode = inode_;
   request.size = size;
-  MENDFS_CO_TRY_VOID(co_await files().set_attributes(std::move(request), handle_));
+  MENDFS_CO_TRY_VOID(co_await files().set_attributes(request, handle_));
   co_return Result<void>();
 }
 

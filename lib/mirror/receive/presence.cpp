@@ -50,7 +50,7 @@ Task<void> Presence::keep_noting() {
 Task<Result<bool>> was_changed_in_absence(Folder& folder, InodeNumber base) {
   const Result<std::string> packed = co_await folder.files().get_xattr(folder.inode(), std::string(kPresenceName));
   if (packed.code() == ErrorCode::NoAttribute) co_return true;
-  MENDFS_CO_TRY_VOID(packed);
+  if (!packed.ok()) co_return packed.error();
   const Result<WallTime> present_at = unpack<WallTime>(*packed);
   if (!present_at.ok()) co_return true;
   const WallTime until = std::min(*present_at, INT64_MAX / 2) + kPresenceLagsMax.count();

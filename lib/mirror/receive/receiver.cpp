@@ -245,7 +245,7 @@ Task<Result<void>> Receiver::spoil(ProgressNote note) {
 Task<Result<void>> Receiver::finish(ProgressNote note) {
   const Result<InodeNumber> base = co_await top_of(note.base_name);
   if (base.code() == ErrorCode::NotFound) co_return co_await spoil(std::move(note));
-  MENDFS_CO_TRY_VOID(base);
+  if (!base.ok()) co_return base.error();
   const std::string& name = note.arrival.name;
   const Result<Snapshot> earlier = co_await folder_.snapshot(name);
   if (!earlier.ok() || earlier->is_inherited) {

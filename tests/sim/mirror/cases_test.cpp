@@ -26,7 +26,7 @@ TEST_CASE_METHOD(Sites, "only what has changed is sent", "[cases]") {
   }
   SECTION("of a renamed folder") {
     done(rename_path(*files, "/lab/many", "/lab/others"));
-    sent_max = 100 * 300;
+    sent_max = std::uint64_t{100} * 300;
   }
   SECTION("of a file that was moved") {
     done(rename_path(*files, "/lab/image", "/lab/many/image"));
