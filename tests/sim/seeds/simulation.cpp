@@ -580,6 +580,9 @@ class Run {
       if (!journal_.excuse(lacks_room, "a copy waits for space")) continue;
       full_percent_ -= kFullPercent / 4;
       co_await make_room(env, filesystem);
+      // runbook.md, of the space of deleted snapshots: "That comes back within a minute or so".
+      for (const Time end = world_.now() + 1min; cluster_.has_used_up_reserve() && world_.now() < end;)
+        co_await sleep_for(env.loop, 1s);
       compared.reset();
     }
     if (!difference.empty()) journal_.fail("the copies differ: " + difference);
