@@ -105,7 +105,7 @@ Task<Election> ask_who_is_elected(Servers* servers, std::vector<Address> members
   if (views.front().kind == MetaserverView::Kind::Blank && !silent.empty())
     election.why_no_leader = silent +
                              "Those that answer have blank directories. Only if all directories are lost, see "
-                             "\"Restore from the dataservers\" in backup.md";
+                             "\"Restore from the dataservers\" in backup.md. A host that you have removed can stay off";
   co_return election;
 }
 

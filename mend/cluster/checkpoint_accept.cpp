@@ -52,10 +52,12 @@ std::string loss_of_accepting(const answers::HeldRestore& held, bool is_group) {
   for (const answers::SavedCheckpoint& saved : held.saved) lines += loss_of_saved(saved);
   if (held.saved.empty())
     lines +=
-        "What that is cannot be said: the leader has no checkpoint from before the restore. There is none after a "
+        "That cannot be listed, because the leader has no checkpoint from before the restore. This is normal after a "
         "restore from the dataservers or on a new disk.\n";
   if (held.saved.empty() && is_group)
-    lines += "Only if the restore has named one, let the metaserver lead that has it: mend meta transfer HOST:PORT\n";
+    lines +=
+        "If the restore has printed the name of one, another metaserver has it. To see the list, let that one lead: "
+        "mend meta transfer HOST:PORT\n";
   return lines + "The data of files that were made after the restored checkpoint goes to /lost+found in the trash.\n";
 }
 

@@ -329,7 +329,9 @@ std::string describe_protection(const ClusterView& view) {
   std::string advice = fmt::format("Type: mend set --copies {} --write-min {} /", kProtectedCopies, kProtectedWriteMin);
   if (learner != view.members.end()) advice = "Start it, and see: mend meta status";
   if (view.members.size() < kGroupSize)
-    advice = "Start mendfs-metaserver on three hosts, and type there: mend host add";
+    advice =
+        "Three hosts must run a metaserver. On one that does not, type: mend join TOKEN DISK...\n"
+        "If you start mendfs-metaserver there by hand, type instead: mend host add";
   if (view.members.size() < kGroupSize && !view.outdated.empty())
     advice =
         fmt::format("The metadata on {} is from before a restore or a recovery. Type there: mend join TOKEN DISK...",

@@ -162,7 +162,7 @@ class Judge {
         fmt::format(
             "{} If you miss names, see \"Restore from the dataservers\" in backup.md, and add `--copy {:016x}`.",
             health_.is_undone_by_restore
-                ? "A restore has undone them. The copy goes with the way back."
+                ? "A restore has undone them. They may be no more than a new leader. The copy goes with the way back."
                 : "An old directory was put back, and the copy stays for 7 days from then. "
                   "To give it up sooner, make a checkpoint, restore that, and accept the restore.",
             *health_.undone_copy));
