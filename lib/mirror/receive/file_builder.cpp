@@ -96,6 +96,7 @@ Task<Result<void>> FileBuilder::put(FileState state, MaybeFile from, bool is_sam
   if (is_same && live_ && (is_linked_ ? live_->origin == from->origin : have_same_bytes(*live_, *from))) {
     inode_ = live_->origin;
     present_ = state_of(*live_);
+    if (!is_linked_ && site_.purpose == Purpose::Receive) reused_ = std::move(live_);
     live_.reset();
     co_return Result<void>();
   }
@@ -229,7 +230,10 @@ Task<Result<void>> FileBuilder::end_writing() {
 Task<Result<void>> FileBuilder::complete() {
   if (!handle_ && present_ == *after_) co_return Result<void>();
   if (handle_) MENDFS_CO_TRY_VOID(co_await end_writing());
-  co_return co_await set_state(files(), inode_, present_, *after_);
+  MENDFS_CO_TRY_VOID(co_await set_state(files(), inode_, present_, *after_));
+  if (!reused_) co_return Result<void>();
+  // The mtime that was just set would hide a write from the last check of the tree.
+  co_return co_await check_unwritten(folder_, std::move(*reused_));
 }
 
 Task<Result<void>> FileBuilder::finish() {

@@ -85,7 +85,8 @@ class FileBuilder {
   Folder& folder_;
   const Site site_;
   const Entry entry_;
-  MaybeFile live_;  // what has the name, unless that is inode_
+  MaybeFile live_;    // what has the name, unless that is inode_
+  MaybeFile reused_;  // inode_ as it was found, if only its attributes change
   MaybeFile before_;
   MaybeFile base_;
   Lack lack_ = Lack::None;

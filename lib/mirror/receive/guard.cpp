@@ -29,8 +29,12 @@ bool looks_like(const FileState& live, const FileState& own) {
                             : live.size == own.size && live.mtime == own.mtime;
 }
 
+bool is_of_base(const SeenFile& live, const Replaced& replaced) {
+  return replaced.before && live.origin == replaced.before->origin;
+}
+
 bool may_go(const SeenFile& live, const Replaced& replaced) {
-  if (replaced.before && live.origin == replaced.before->origin) return has_bytes_of(live, *replaced.before);
+  if (is_of_base(live, replaced)) return has_bytes_of(live, *replaced.before);
   const auto is_it = [state = state_of(live)](const FileState& own) { return looks_like(state, own); };
   return std::ranges::any_of(replaced.own, is_it);
 }
@@ -39,7 +43,7 @@ bool may_go(const SeenFile& live, const Replaced& replaced) {
 Task<Result<void>> remove_file(Folder& folder, Replaced file, std::string path) {
   client::Filesystem& files = folder.files();
   for (const Time end = folder.loop().now() + kRemovalTakesMax; file.live && folder.loop().now() < end;) {
-    if (is_unfinished(file.live->attributes))
+    if (is_unfinished(file.live->attributes) && !is_of_base(*file.live, file))
       co_return co_await remove_name(files, file.parent, std::move(file.name), false, Removal::Final);
     MENDFS_CO_TRY(const SeenFile live, co_await see_when_closed(folder, std::move(*file.live)));
     if (!may_go(live, file))
@@ -64,6 +68,12 @@ Task<Result<SeenFile>> see_when_closed(Folder& folder, SeenFile file) {
     MENDFS_CO_TRY(file, co_await see_inode(folder.files(), file.origin));
   }
   co_return file;
+}
+
+Task<Result<void>> check_unwritten(Folder& folder, SeenFile seen) {
+  MENDFS_CO_TRY(SeenFile file, co_await see_inode(folder.files(), seen.origin));
+  MENDFS_CO_TRY(const SeenFile live, co_await see_when_closed(folder, std::move(file)));
+  co_return has_bytes_of(live, seen) ? Result<void>() : Error{ErrorCode::Refused, "somebody has written it"};
 }
 
 Task<Result<void>> remove_replaced(Folder& folder, Replaced replaced) {

@@ -14,6 +14,9 @@ namespace mendfs::mirror {
 /// dead writer's session would have ended.
 Task<Result<SeenFile>> see_when_closed(Folder& folder, SeenFile file);
 
+/// Fails with Refused if the file no longer has the bytes that it had when it was seen.
+Task<Result<void>> check_unwritten(Folder& folder, SeenFile seen);
+
 /// A name of the folder that receives.
 struct Replaced {
   InodeNumber parent = 0;

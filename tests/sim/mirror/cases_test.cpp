@@ -4,6 +4,7 @@
 #include "answers/cluster_status.h"
 #include "base/page_size.h"
 #include "mirror/receive/edits.h"
+#include "mirror/receive/file_builder.h"
 #include "rpc/answer.h"
 #include "tests/sim/mirror/two_sites.h"
 
@@ -148,7 +149,11 @@ TEST_CASE_METHOD(Sites, "a rollback and a mirror copy no bytes of a file with ma
 }
 
 TEST_CASE_METHOD(Sites, "a file that is written after it was looked at is not removed", "[cases]") {
-  file("/lab/a", "source");
+  protocol::SetAttributesRequest chmod;
+  chmod.inode = file("/lab/a", "source");
+  // With mode 0 it looks like a file that is still arriving.
+  chmod.mode = GENERATE(0644U, 0U);
+  done(files->set_attributes(chmod));
   const std::string first = mirrored().snapshot;
   mirror::Folder target = done(mirror::Folder::open(machine.loop(), *files, "/copy", mirror::Folder::IfMissing::Fail));
   world.run_for(1s);
@@ -157,6 +162,27 @@ TEST_CASE_METHOD(Sites, "a file that is written after it was looked at is not re
   done(write_at(*files, "/copy/a", 0, "target"));
   CHECK(run(world, mirror::remove_replaced(target, {target.inode(), "a", seen, before})).code() == ErrorCode::Refused);
   CHECK(read("/copy/a") == "target");
+}
+
+TEST_CASE_METHOD(Sites, "new attributes hide no write into their file", "[cases]") {
+  file("/lab/a", "source");
+  const std::string first = mirrored().snapshot;
+  mirror::Folder target = done(mirror::Folder::open(machine.loop(), *files, "/copy", mirror::Folder::IfMissing::Fail));
+  world.run_for(1s);
+  mirror::Site site;
+  site.directory = target.inode();
+  site.base_directory = site.base_top = done(target.snapshot(first)).top;
+  mirror::Entry entry;
+  entry.place.name = "a";
+  entry.state = mirror::state_of(*done(mirror::find_name(*files, target.inode(), "a")));
+  entry.state.mode = S_IFREG | 0600;
+  entry.bytes = mirror::Entry::Bytes::Same;
+  mirror::FileBuilder builder(target, site, entry);
+  done(builder.begin());
+  const bool is_written = GENERATE(false, true);
+  if (is_written) done(write_at(*files, "/copy/a", 0, "target"));
+  CHECK(run(world, builder.finish()).code() == (is_written ? ErrorCode::Refused : ErrorCode::Ok));
+  CHECK(read("/copy/a") == (is_written ? "target" : "source"));
 }
 
 TEST_CASE_METHOD(Sites, "another's symlink and a file that is open for writing are not removed", "[cases]") {
