@@ -18,6 +18,8 @@ constexpr auto kRunAwaitedAfterStop = 20s;
 /// It may have to wait for the lock of a killed run, and for that one's files.
 constexpr auto kLastRunTakesMax = 80s;
 
+bool is_server_failure(ErrorCode code) { return code == ErrorCode::Unavailable || code == ErrorCode::OutcomeUnknown; }
+
 Task<Result<std::vector<mirror::Snapshot>>> received_in(Loop& loop, client::Filesystem& files, std::string path) {
   MENDFS_CO_TRY(mirror::Folder folder,
                 co_await mirror::Folder::open(loop, files, std::move(path), mirror::Folder::IfMissing::Fail));
@@ -175,7 +177,7 @@ void Mirrorer::judge(Direction& direction, const Reports& reports, Time begun) {
                       "a mirror meets a full disk"))
     return;
   // mirror.md: "If a server fails, a run may end. The next one goes on."
-  if (journal_.excuse(is_troubled && code != ErrorCode::Refused, "a mirror ends amid faults")) return;
+  if (journal_.excuse(is_troubled && is_server_failure(code), "a mirror ends amid faults")) return;
   journal_.fail(fmt::format("the mirror to {} fails: {}", direction.to, why));
 }
 
@@ -194,7 +196,8 @@ Task<void> Mirrorer::roll_back(client::Filesystem& files) {
   const bool is_troubled = journal_.troubled_until >= begun;
   if (!done.ok()) {
     // undo.md: "After an interruption, do it again."
-    if (!journal_.excuse(is_troubled || lacks_space(), "a rollback ends amid faults"))
+    const bool is_full = done.code() == ErrorCode::NoSpace && lacks_space();
+    if (!journal_.excuse(is_full || (is_troubled && is_server_failure(done.code())), "a rollback ends amid faults"))
       journal_.fail(what + " fails: " + done.error().message);
     co_return;
   }
