@@ -111,6 +111,19 @@ TEST_CASE_METHOD(Held, "a restore that would drop or shorten a hold needs a file
   CHECK_FALSE(cluster.meta().disk().content("allow-restore"));
 }
 
+TEST_CASE_METHOD(Held, "a restore that keeps all holds is accepted without a file", "[holds]") {
+  take_held(1h);
+  const std::string checkpoint = make_checkpoint();
+  REQUIRE(take("tuesday"));
+  run(world, filesystem->unmount(world.now() + 5s));
+  const std::string saved = *ask("checkpoint.restore", {rpc::Value(checkpoint)}).get<std::string>();
+  REQUIRE(cluster.meta().disk().make_directory("checkpoints/" + saved).ok());
+  REQUIRE(world.run_until([&] { return !cluster.meta_host()->ended().empty(); }, 60s));
+  cluster.start(cluster.meta());
+  filesystem = mount(cluster.new_client());
+  CHECK(refusal_of("checkpoint.accept").empty());
+}
+
 TEST_CASE_METHOD(Held, "to accept a restore frees no held snapshot", "[holds]") {
   const std::string checkpoint = make_checkpoint();
   take_held(1h);

@@ -386,6 +386,18 @@ TEST_CASE("the leader deletes an undone rescue copy of a drained dataserver if a
   CHECK_THAT(lab.all_advice(), Contains("--copy"));
 }
 
+TEST_CASE_METHOD(Lab, "a drain keeps the only rescue copy with the last change", "[rescue]") {
+  const std::string log = *files_on(0, ".log").begin();
+  const std::optional<std::string> before = cluster.data(0).disk().content(log);
+  for (const Slot slot : {Slot{1}, Slot{2}}) cluster.data(slot).disk().set_latency(8s, 8s);
+  REQUIRE(run(world, make_path(*filesystem, "/late", S_IFDIR | 0755)).ok());
+  REQUIRE(world.run_until([&] { return cluster.data(0).disk().content(log) != before; }, 2s));
+  Operator human(cluster);
+  human.drain(0);
+  world.run_for(2500ms);
+  CHECK(files_on(0, ".export").size() == 1);
+}
+
 TEST_CASE_METHOD(Lab, "no rescue copy has a change that a power cut takes back", "[rescue]") {
   const std::string log = *files_on(0, ".log").begin();
   const std::optional<std::string> before = cluster.data(0).disk().content(log);
