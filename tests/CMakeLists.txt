@@ -82,7 +82,7 @@ mendfs_test(unit_store unit/dataserver/store mendfs_store mendfs_simworld)
 mendfs_test(unit_replication unit/dataserver/replication mendfs_replication mendfs_simworld)
 mendfs_test(unit_rebuild unit/dataserver/rebuild mendfs_rebuild mendfs_simworld)
 mendfs_test(unit_dataservice unit/dataserver/service mendfs_dataservice mendfs_simworld)
-mendfs_test(unit_formats formats mendfs_namespace mendfs_raft mendfs_replication mendfs_simworld)
+mendfs_test(unit_formats formats mendfs_fuse mendfs_namespace mendfs_raft mendfs_replication mendfs_simworld)
 set_source_files_properties(formats/limits_test.cpp formats/stored_test.cpp PROPERTIES
   COMPILE_DEFINITIONS "MENDFS_FORMATS=\"${CMAKE_CURRENT_SOURCE_DIR}/formats\"")
 mendfs_test(unit_corrupt unit/corrupt mendfs_corrupt mendfs_simworld)

@@ -8,10 +8,13 @@
 #include <set>
 #include <utility>
 
+#include "client/state/notes.h"
 #include "dataserver/replication/base/damage_log.h"
 #include "dataserver/replication/base/write_window.h"
 #include "dataserver/service/scrub_record.h"
 #include "dataserver/store/store_parts.h"
+#include "fuseclient/keeper/link.h"
+#include "fuseclient/mount.h"
 #include "metaserver/namespace/commands/locked_files.h"
 #include "metaserver/namespace/records/command.h"
 #include "metaserver/namespace/records/inode_record.h"
@@ -19,6 +22,7 @@
 #include "metaserver/namespace/records/session_record.h"
 #include "metaserver/namespace/records/snapshot_records.h"
 #include "metaserver/raft/member_file.h"
+#include "mirror/base/records.h"
 #include "mirror/receive/progress_note.h"
 #include "protocol/control/rescue.h"
 #include "tests/formats/sample.h"
@@ -162,14 +166,35 @@ void check_dataserver(KeptBytes& kept) {
   kept.check<Version>("Version");
 }
 
+/// A mount outlives an upgrade: its keeper and its ledger meet the workers of later releases.
+void check_mount(KeptBytes& kept) {
+  kept.check<client::DirectoryNote>("DirectoryNote");
+  kept.check<client::FileNote>("FileNote");
+  kept.check<client::HandleNote>("HandleNote");
+  kept.check<client::LocksNote>("LocksNote");
+  kept.check<client::MountNote>("MountNote");
+  kept.check<fuse::KernelNote>("KernelNote");
+  kept.check<fuse::WorkerSetup>("WorkerSetup");
+  kept.check<fuse::WorkerTurn>("WorkerTurn");
+}
+
+/// Two sites may run different releases. tests/compat keeps whole streams.
+void check_mirror(KeptBytes& kept) {
+  kept.check<protocol::Arrival>("Arrival");
+  kept.check<mirror::ProgressNote>("ProgressNote");
+  kept.check<mirror::Hello>("MirrorHello");
+  kept.check<mirror::Offer>("MirrorOffer");
+  kept.check<mirror::Report>("MirrorReport");
+}
+
 }  // namespace
 
 TEST_CASE("each stored struct has the bytes that it had at each level", "[formats]") {
   KeptBytes kept;
   check_metaserver(kept);
   check_dataserver(kept);
-  kept.check<protocol::Arrival>("Arrival");
-  kept.check<mirror::ProgressNote>("ProgressNote");
+  check_mount(kept);
+  check_mirror(kept);
   kept.check_that_none_is_left_out();
 }
 
