@@ -171,6 +171,18 @@ TEST_CASE("a drain keeps the rescue copy that reaches furthest while the others 
   CHECK(outcome.met.has(Ingredient::RescueAmidFaults));
 }
 
+TEST_CASE("a loss is reported again if the worker dies just as fsync answers") {
+  const Outcome outcome = simulate(151217424000235);
+  CHECK(outcome.failure == "");
+  CHECK(outcome.met.has(Ingredient::KillWorker));
+}
+
+TEST_CASE("a mirror goes on after its only copy has had a disk error") {
+  const Outcome outcome = simulate(151217424000453);
+  CHECK(outcome.failure == "");
+  CHECK(outcome.met.has(Ingredient::Mirrors));
+}
+
 TEST_CASE("an excuse that each seed needs is beyond its bound", "[excuses]") {
   CHECK(excuse_bound("ENOSPC", 25) < 25);
   CHECK(excuse_bound("a new one", 25) < excuse_bound("ENOSPC", 25));

@@ -143,4 +143,16 @@ protocol::FolderRequest folder_request(protocol::FolderOperation operation, std:
   return request;
 }
 
+Task<Result<protocol::FolderReply>> list_all_snapshots(client::Filesystem& filesystem) {
+  protocol::FolderRequest request = folder_request(folder_op::ListSnapshots());
+  MENDFS_CO_TRY(protocol::FolderReply all, co_await filesystem.ask_folder(request));
+  while (!all.next.empty()) {
+    request.after = all.next;
+    MENDFS_CO_TRY(const protocol::FolderReply page, co_await filesystem.ask_folder(request));
+    all.snapshots.insert(all.snapshots.end(), page.snapshots.begin(), page.snapshots.end());
+    all.next = page.next;
+  }
+  co_return all;
+}
+
 }  // namespace mendfs::sim

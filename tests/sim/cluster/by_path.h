@@ -26,5 +26,7 @@ Task<Result<void>> rename_path(client::Filesystem& filesystem, std::string from,
 
 namespace folder_op = protocol::folder_op;
 protocol::FolderRequest folder_request(protocol::FolderOperation operation, std::string path = "/");
+/// Those of the whole filesystem, from all pages.
+Task<Result<protocol::FolderReply>> list_all_snapshots(client::Filesystem& filesystem);
 
 }  // namespace mendfs::sim

@@ -121,6 +121,8 @@ Task<bool> FileWorker::sync(Mine& mine) {
   const bool data_only = random_.one_in(2);
   Result<void> synced = co_await filesystem_.fsync(mine.handle, data_only);
   const bool is_repeated = std::exchange(mine.close_errors, {}).contains(synced.code());
+  mine.repeated = is_repeated ? synced.code() : ErrorCode::Ok;
+  mine.repeated_at = loop_.now();
   const Time last_fsync = std::exchange(mine.fsync_at, loop_.now());
   if (synced.ok()) journal_.see_fsync(mine.file->inode, last_fsync, *filesystem_.lists());
   const bool mode_may_be_lost = mine.mode_set && *mine.mode_set != journal_.meta_losses;

@@ -73,9 +73,12 @@ Task<bool> FileWorker::kill_worker(KeptMount& kept) {
   // mounting.md: "if bytes of its file were still in the worker's memory". The ledger's word alone is not enough.
   auto notes = *kept.ledger().read<client::FileNote>();
   const bool has_queued = filesystem_.counters().bytes_queued > 0;
-  for (Mine& mine : mine_)
+  for (Mine& mine : mine_) {
     mine.has_lost_queue =
         notes[mine.file->inode].has_queued && !mine.unsettled.empty() && (has_queued || may_have_given_up(mine));
+    // mounting.md: "A loss that was reported at that very moment may be reported again."
+    if (mine.repeated != ErrorCode::Ok && loop_.now() < mine.repeated_at + 1ms) mine.close_errors.insert(mine.repeated);
+  }
   return start_next_worker(kept);
 }
 

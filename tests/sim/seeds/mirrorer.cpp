@@ -18,7 +18,11 @@ constexpr auto kRunAwaitedAfterStop = 20s;
 /// It may have to wait for the lock of a killed run, and for that one's files.
 constexpr auto kLastRunTakesMax = 80s;
 
-bool is_server_failure(ErrorCode code) { return code == ErrorCode::Unavailable || code == ErrorCode::OutcomeUnknown; }
+/// A server is away, or fsync has reported that all replicas lost what was not synced.
+bool is_server_failure(const Error& error) {
+  if (error.code == ErrorCode::Io) return error.message.find("before they were synced") != std::string::npos;
+  return error.code == ErrorCode::Unavailable || error.code == ErrorCode::OutcomeUnknown;
+}
 
 Task<Result<std::vector<mirror::Snapshot>>> received_in(Loop& loop, client::Filesystem& files, std::string path) {
   MENDFS_CO_TRY(mirror::Folder folder,
@@ -177,7 +181,7 @@ void Mirrorer::judge(Direction& direction, const Reports& reports, Time begun) {
                       "a mirror meets a full disk"))
     return;
   // mirror.md: "If a server fails, a run may end. The next one goes on."
-  if (journal_.excuse(is_troubled && is_server_failure(code), "a mirror ends amid faults")) return;
+  if (journal_.excuse(is_troubled && is_server_failure(reports.error()), "a mirror ends amid faults")) return;
   journal_.fail(fmt::format("the mirror to {} fails: {}", direction.to, why));
 }
 
@@ -197,7 +201,7 @@ Task<void> Mirrorer::roll_back(client::Filesystem& files) {
   if (!done.ok()) {
     // undo.md: "After an interruption, do it again."
     const bool is_full = done.code() == ErrorCode::NoSpace && lacks_space();
-    if (!journal_.excuse(is_full || (is_troubled && is_server_failure(done.code())), "a rollback ends amid faults"))
+    if (!journal_.excuse(is_full || (is_troubled && is_server_failure(done.error())), "a rollback ends amid faults"))
       journal_.fail(what + " fails: " + done.error().message);
     co_return;
   }
@@ -287,7 +291,7 @@ Task<void> Mirrorer::check(Loop& loop, client::Filesystem& files, bool has_gone_
 
 Task<void> Mirrorer::clear(client::Filesystem& files) {
   if (std::exchange(is_cleared_, true)) co_return;
-  const Result<protocol::FolderReply> all = co_await files.ask_folder(folder_request(folder_op::ListSnapshots{}, "/"));
+  const Result<protocol::FolderReply> all = co_await list_all_snapshots(files);
   if (!all.ok()) co_return journal_.fail("the snapshots cannot be listed: " + all.error().message);
   for (const protocol::SnapshotInfo& snapshot : all->snapshots) {
     if (snapshot.path != kFolder && !snapshot.name.starts_with("mirror-")) continue;

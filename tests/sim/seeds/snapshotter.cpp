@@ -122,8 +122,7 @@ Task<void> Snapshotter::set_schedule(Loop& loop, client::Filesystem& filesystem,
 /// undo.md: a schedule "keeps the first one of each of the last so many" hours, and "reserves one more than it keeps".
 Task<void> Snapshotter::check_expiry(Loop& loop, client::Filesystem& filesystem) {
   for (const Time begun = loop.now(); journal_.failure.empty(); co_await sleep_for(loop, 1s)) {
-    const Result<protocol::FolderReply> all =
-        co_await filesystem.ask_folder(folder_request(folder_op::ListSnapshots{}, "/"));
+    const Result<protocol::FolderReply> all = co_await list_all_snapshots(filesystem);
     const auto count = all.ok() ? std::ranges::count(all->snapshots, true, &protocol::SnapshotInfo::is_scheduled) : 0;
     if (count > 0 && count <= kScheduledKept + 1) co_return;
     // undo.md: a snapshot is pending while a dataserver "is too full to catch up". Such ones "do not count yet".
@@ -142,7 +141,7 @@ Task<void> Snapshotter::check_expiry(Loop& loop, client::Filesystem& filesystem)
 /// Nobody knows its moment. But its files have bytes that they once had, and it goes only for newer ones.
 Task<void> Snapshotter::check_scheduled(client::Filesystem& filesystem) {
   const std::uint64_t losses = journal_.meta_losses;
-  Result<protocol::FolderReply> all = co_await filesystem.ask_folder(folder_request(folder_op::ListSnapshots{}, "/"));
+  Result<protocol::FolderReply> all = co_await list_all_snapshots(filesystem);
   if (!all.ok()) co_return;
   std::erase_if(all->snapshots, [](const auto& snapshot) { return !snapshot.is_scheduled || snapshot.is_pending; });
   if (all->snapshots.empty()) co_return;
@@ -159,7 +158,7 @@ Task<void> Snapshotter::check_scheduled(client::Filesystem& filesystem) {
   // undo.md: "Once it is deleted, reads of its open files fail with ESTALE."
   const bool is_gone = wrong.ok() ? *wrong == kSnapshotIsGone
                                   : wrong.code() == ErrorCode::StaleHandle || wrong.code() == ErrorCode::NotFound;
-  all = co_await filesystem.ask_folder(folder_request(folder_op::ListSnapshots{}, "/"));
+  all = co_await list_all_snapshots(filesystem);
   if (is_gone && !all.ok()) co_return;
   const bool is_replaced =
       is_gone && std::ranges::count(all->snapshots, kept.name, &protocol::SnapshotInfo::name) == 0 &&
@@ -464,8 +463,7 @@ Task<Result<bool>> Snapshotter::delete_one(client::Filesystem& filesystem, std::
 }
 
 Task<Result<void>> Snapshotter::delete_others(client::Filesystem& filesystem) {
-  MENDFS_CO_TRY(const protocol::FolderReply all,
-                co_await filesystem.ask_folder(folder_request(folder_op::ListSnapshots{}, "/")));
+  MENDFS_CO_TRY(const protocol::FolderReply all, co_await list_all_snapshots(filesystem));
   for (const protocol::SnapshotInfo& snapshot : all.snapshots) {
     if (std::ranges::count(kept_, snapshot.name, &Kept::name) > 0 || (snapshot.is_scheduled && !is_done_)) continue;
     if (!snapshot.is_scheduled && !snapshot.name.starts_with('s')) continue;
@@ -481,8 +479,7 @@ Task<Result<void>> Snapshotter::delete_others(client::Filesystem& filesystem) {
 Task<void> Snapshotter::clear(Loop& loop, client::Filesystem& filesystem) {
   const Time deadline = loop.now() + kSettlesWithin;
   for (;;) {
-    const Result<protocol::FolderReply> all =
-        co_await filesystem.ask_folder(folder_request(folder_op::ListSnapshots{}, "/"));
+    const Result<protocol::FolderReply> all = co_await list_all_snapshots(filesystem);
     if (all.ok() && std::ranges::none_of(all->snapshots, &protocol::SnapshotInfo::is_pending)) break;
     // undo.md: "So it is while one is too full to catch up".
     const bool is_overdue = loop.now() >= deadline - kSettlesWithin + kPendingAwaitedIfFull;
