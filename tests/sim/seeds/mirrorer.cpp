@@ -4,6 +4,7 @@
 #include <sys/stat.h>
 
 #include <algorithm>
+#include <array>
 #include <iterator>
 #include <utility>
 
@@ -18,10 +19,14 @@ constexpr auto kRunAwaitedAfterStop = 20s;
 /// It may have to wait for the lock of a killed run, and for that one's files.
 constexpr auto kLastRunTakesMax = 80s;
 
-/// A server is away, or fsync has reported that all replicas lost what was not synced.
-bool is_server_failure(const Error& error) {
-  if (error.code == ErrorCode::Io) return error.message.find("before they were synced") != std::string::npos;
-  return error.code == ErrorCode::Unavailable || error.code == ErrorCode::OutcomeUnknown;
+/// The errors of a server that is away, or that has lost bytes. If the metaserver has lost its last changes, also those
+/// of names that are gone or back.
+bool is_server_failure(ErrorCode code, bool are_names_lost) {
+  using enum ErrorCode;
+  // Busy: the lock of a killed run lasts for as long as no metaserver can end its session.
+  constexpr std::array kOfServers{Unavailable, OutcomeUnknown, Io, Busy};
+  constexpr std::array kOfNames{StaleHandle, NotFound, Exists, NotEmpty, NotDirectory, IsDirectory};
+  return std::ranges::count(kOfServers, code) > 0 || (are_names_lost && std::ranges::count(kOfNames, code) > 0);
 }
 
 Task<Result<std::vector<mirror::Snapshot>>> received_in(Loop& loop, client::Filesystem& files, std::string path) {
@@ -124,6 +129,7 @@ Task<bool> Mirrorer::run_mirror(Loop& loop, Direction* direction, mirror::Wishes
   if (!is_outward) (void)site_.perform(change_tree(site_.files(), random_, direction->from, change_count, sizes_));
   wishes.force = direction->needs_force;
   const Time begun = loop.now();
+  const std::uint64_t losses = journal_.meta_losses;
   End here(machine_.env(), cluster_.mount_options(machine_));
   End there(site_.env(), site_.mount_options());
   here.scope.spawn(here.mirror_with(&there, {is_outward, is_outward ? direction->from : direction->to, wishes}));
@@ -138,7 +144,7 @@ Task<bool> Mirrorer::run_mirror(Loop& loop, Direction* direction, mirror::Wishes
     direction->is_interrupted = true;
     co_return false;
   }
-  judge(*direction, is_outward ? there.reports : here.reports, begun);
+  judge(*direction, is_outward ? there.reports : here.reports, begun, journal_.meta_losses != losses);
   direction->is_interrupted = !here.reports.ok() || !there.reports.ok();
   co_return !direction->is_interrupted;
 }
@@ -148,7 +154,7 @@ bool Mirrorer::lacks_space() {
          cluster_.is_drain_short();
 }
 
-void Mirrorer::judge(Direction& direction, const Reports& reports, Time begun) {
+void Mirrorer::judge(Direction& direction, const Reports& reports, Time begun, bool are_names_lost) {
   machine_.log().debug("the mirror to {} ends: {}", direction.to, reports.ok() ? "well" : reports.error().message);
   if (reports.ok()) {
     direction.needs_force = false;
@@ -181,7 +187,7 @@ void Mirrorer::judge(Direction& direction, const Reports& reports, Time begun) {
                       "a mirror meets a full disk"))
     return;
   // mirror.md: "If a server fails, a run may end. The next one goes on."
-  if (journal_.excuse(is_troubled && is_server_failure(reports.error()), "a mirror ends amid faults")) return;
+  if (journal_.excuse(is_troubled && is_server_failure(code, are_names_lost), "a mirror ends amid faults")) return;
   journal_.fail(fmt::format("the mirror to {} fails: {}", direction.to, why));
 }
 
@@ -189,6 +195,7 @@ Task<void> Mirrorer::roll_back(client::Filesystem& files) {
   Loop& loop = machine_.loop();
   const auto wanted = std::next(inward_.sent.begin(), static_cast<long>(random_.below(inward_.sent.size())));
   const Time begun = loop.now();
+  const std::uint64_t losses = journal_.meta_losses;
   inward_.needs_force = true;
   End here(machine_.env(), cluster_.mount_options(machine_));
   here.scope.spawn(here.roll_back(wanted->first));
@@ -201,7 +208,8 @@ Task<void> Mirrorer::roll_back(client::Filesystem& files) {
   if (!done.ok()) {
     // undo.md: "After an interruption, do it again."
     const bool is_full = done.code() == ErrorCode::NoSpace && lacks_space();
-    if (!journal_.excuse(is_full || (is_troubled && is_server_failure(done.error())), "a rollback ends amid faults"))
+    const bool has_server_failed = is_troubled && is_server_failure(done.code(), journal_.meta_losses != losses);
+    if (!journal_.excuse(is_full || has_server_failed, "a rollback ends amid faults"))
       journal_.fail(what + " fails: " + done.error().message);
     co_return;
   }

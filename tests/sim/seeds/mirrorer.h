@@ -54,7 +54,7 @@ class Mirrorer {
   Task<void> work();
   /// It is killed after `limit`, or soon after stop(). Returns whether it has ended well.
   Task<bool> run_mirror(Loop& loop, Direction* direction, mirror::Wishes wishes, Duration limit);
-  void judge(Direction& direction, const Reports& reports, Time begun);
+  void judge(Direction& direction, const Reports& reports, Time begun, bool are_names_lost);
   Task<void> roll_back(client::Filesystem& files);
   Task<void> wait_for(Loop& loop, std::vector<const End*> ends, Duration limit);
   /// `again`: also those that were compared before.
