@@ -37,11 +37,18 @@ struct LockKeeper::Question {
 };
 
 Result<void> LockKeeper::load() {
-  MENDFS_TRY(const std::vector<SessionId> sessions, leading_.names.sessions_with_locks());
+  MENDFS_TRY(std::vector<SessionId> sessions, leading_.names.sessions_with_locks());
+  // Nobody gets a lock while a session may still claim one, also if that has none.
+  MENDFS_TRY(const std::vector<SessionId> unclaimed, leading_.names.sessions_to_claim());
+  sessions.insert(sessions.end(), unclaimed.begin(), unclaimed.end());
   MENDFS_TRY(const std::vector<protocol::Fence> fences, leading_.names.fences_above(0));
-  for (const protocol::Fence& fence : fences)
-    if (std::find(sessions.begin(), sessions.end(), fence.session) != sessions.end())
-      record_lapse(fence.session, fence.number);
+  for (const SessionId& session : sessions) {
+    MENDFS_TRY(const bool is_open, leading_.names.is_open(session));
+    if (is_open || fences.empty()) continue;
+    // A fence that is forgotten is older than all that are kept.
+    const auto own = std::ranges::find(fences, session, &protocol::Fence::session);
+    record_lapse(session, own == fences.end() ? fences.front().number : own->number);
+  }
   return {};
 }
 

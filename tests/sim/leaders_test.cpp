@@ -8,6 +8,7 @@
 #include "tests/sim/cluster/by_path.h"
 #include "tests/sim/cluster/client_program.h"
 #include "tests/sim/cluster/cluster.h"
+#include "tests/sim/seeds/meta_operator.h"
 
 namespace mendfs::sim::leaders_test {
 namespace {
@@ -147,6 +148,44 @@ TEST_CASE("the faults take no wiped metaserver for a member before it has caught
   CHECK_FALSE(cluster.all_metaservers_vote());
   world.network().heal_all();
   CHECK(world.run_until([&] { return cluster.all_metaservers_vote(); }, 60s));
+}
+
+TEST_CASE("a new leader grants locks after the lapse of a session that never made its claim", "[leaders]") {
+  Scenario scenario(GENERATE(1u, 2u, 3u));
+  SimWorld& world = scenario.world;
+  Cluster& cluster = scenario.cluster;
+  MetaOperator human(cluster);
+  for (const std::size_t member : {1U, 2U}) {
+    run(world, human.until_membership_is(member, false));
+    cluster.meta(member).kill();
+    cluster.meta(member).wipe();
+  }
+  scenario.machine.kill();
+  // Only a metaserver that starts alone waits for claims.
+  cluster.start(cluster.meta());
+  REQUIRE(world.run_until([&] { return cluster.meta_host()->serving(); }, 60s));
+  for (const std::size_t member : {1U, 2U}) {
+    cluster.start(cluster.meta(member));
+    run(world, human.until_membership_is(member, true));
+  }
+  REQUIRE(world.run_until([&] { return cluster.all_metaservers_vote(); }, 60s));
+  SimProcess& leader = cluster.meta();
+  const auto has_lapsed = [&] { return leader.log().contains("a session has lapsed"); };
+  REQUIRE_FALSE(has_lapsed());
+  REQUIRE(world.run_until(has_lapsed, 60s));
+  leader.kill();
+
+  SimProcess& machine = cluster.new_client();
+  client::Options options = cluster.mount_options(machine);
+  options.metaservers = cluster.meta_addresses();
+  const auto mount = run(world, mount_patiently(machine.env(), std::move(options)));
+  client::LockWish wish;
+  wish.inode = kRootInode;
+  wish.lock.owner.kind = protocol::LockKind::Flock;
+  wish.lock.type = protocol::LockType::Exclusive;
+  const Result<client::LockOutcome> locked = run(world, mount->lock(wish), 60s);
+  REQUIRE(locked.ok());
+  CHECK(*locked == client::LockOutcome::Granted);
 }
 
 }  // namespace mendfs::sim::leaders_test
