@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 
+#include "base/release.h"
 #include "env/future.h"
 
 namespace mendfs::sim {
@@ -113,7 +114,8 @@ Task<bool> NameWorker::change(NameChange change) {
         fmt::format("{} answered {} ({}), not {}", doing_, to_string(made.code), made.message, to_string(expected)));
     co_return false;
   }
-  history.changed(change, made.inode, loop_.now());
+  changed_at_ = loop_.now();
+  history.changed(change, made.inode, changed_at_);
   if (made.code == ErrorCode::Ok) journal_.name_trees.push_back(history.newest().paths());
   if (ledger_.dirsync) history.make_durable();
   co_return true;
@@ -139,6 +141,11 @@ Task<bool> NameWorker::sync() {
     if (!history.has_lost_power() && is_of_all) losses_reported_ = losses;
     co_return true;
   }
+  // fault-model.md: "Below level 18, a single metaserver loses power, and is stopped again while it starts."
+  const bool may_miss_loss =
+      level_in_use() < 18 && history.has_lost_power() && journal_.meta_started_twice_at() > changed_at_;
+  if (journal_.excuse(synced.ok() && may_miss_loss, "below level 18, fsync may miss a loss after two starts"))
+    co_return true;
   if (!synced.ok()) journal_.fail("the sync of a directory failed: " + synced.error().message);
   history.make_durable();
   co_return synced.ok();

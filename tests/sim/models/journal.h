@@ -130,6 +130,8 @@ struct Journal {
   bool are_names_in_doubt = false;
   std::string failure;  // empty: none
   std::function<Time()> now = [] { return Time(); };
+  /// As Cluster::meta_started_twice_at().
+  std::function<Time()> meta_started_twice_at = [] { return Time(-1); };
   /// Which servers hold a block together now.
   std::function<std::map<Range, std::vector<Slot>>()> holders;
   /// Whether the server is in the range's list now, complete or not.

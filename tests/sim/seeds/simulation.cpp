@@ -101,6 +101,7 @@ class Run {
     cluster_.census_options() = frequent_censuses();
     if (shape_.has(Ingredient::ShortTrash)) cluster_.census_options().keep = 4s;
     journal_.now = [this] { return world_.now(); };
+    journal_.meta_started_twice_at = [this] { return cluster_.meta_started_twice_at(); };
     journal_.holders = [this] { return cluster_.complete_holders(); };
     journal_.is_listed = [this](Slot slot, Range range) {
       return std::ranges::count(cluster_.lists().ranges_of(slot), range) > 0;
