@@ -95,7 +95,7 @@ Task<Result<void>> StoreParts::save_superblock() {
     if (saved.code() != ErrorCode::NoSpace || space.spare().size() == 0) co_return saved;
   }
   // The files that are replaced give the space back.
-  co_return co_await with_spare(write_superblock(env.disk, std::move(content)));
+  co_return co_await lend_spare(write_superblock(env.disk, std::move(content)));
 }
 
 Result<void> StoreParts::check_not_lent() const {
@@ -103,7 +103,16 @@ Result<void> StoreParts::check_not_lent() const {
   return Error{ErrorCode::NoSpace, "no space left on " + options.name + "; delete files or give it a larger disk"};
 }
 
-Task<Result<void>> StoreParts::with_spare(Task<Result<void>> work) {
+Task<Result<void>> StoreParts::with_spare(Task<Result<void>> work) { return lend_spare(until_saved(std::move(work))); }
+
+/// A save of the superblock that runs beside `work` has borrowed, too. Cuts would take what it gives back too late.
+Task<Result<void>> StoreParts::until_saved(Task<Result<void>> work) {
+  Result<void> done = co_await std::move(work);
+  const Mutex::Lock lock = co_await saving_.lock();
+  co_return done;
+}
+
+Task<Result<void>> StoreParts::lend_spare(Task<Result<void>> work) {
   MENDFS_CO_TRY_VOID(check_not_lent());
   const Mutex::Lock lock = co_await lending_.lock();
   const std::uint64_t lent = space.spare().size();

@@ -136,6 +136,8 @@ struct StoreParts {
 
  private:
   Task<void> save_failure();
+  Task<Result<void>> until_saved(Task<Result<void>> work);
+  Task<Result<void>> lend_spare(Task<Result<void>> work);
   Result<Position> prepare(std::uint64_t size, std::uint64_t segment_size);
   Result<void> release_old_cuts(InodeNumber inode);
   std::uint64_t space_left_by(SpaceUse use) const;

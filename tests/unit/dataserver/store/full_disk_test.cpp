@@ -1,4 +1,5 @@
 // A store on a disk that is full although it has told otherwise, or that wants space even to make some.
+#include "dataserver/store/store_parts.h"
 #include "tests/unit/dataserver/store/store_fixture.h"
 
 namespace mendfs::store::test {
@@ -23,6 +24,16 @@ void fail_for_want_of_space(sim::SimDisk& disk, std::set<sim::DiskOperation> ope
 Task<void> save_superblock_of(BlockStore& store) {
   const Result<void> saved = co_await store.save_superblock();
   CHECK(saved);
+}
+
+Task<Result<void>> wait_for(Loop& loop, Duration duration) {
+  co_await sleep_for(loop, duration);
+  co_return Result<void>();
+}
+
+Task<void> borrow_for(StoreParts& parts, Duration duration) {
+  const Result<void> done = co_await parts.with_spare(wait_for(parts.env.loop, duration));
+  CHECK(done);
 }
 
 }  // namespace
@@ -297,6 +308,22 @@ TEST_CASE("cuts do not take the space that is lent to the superblock", "[store]"
   scope.spawn(save_superblock_of(*fixture.store));
   fixture.world.run_until(fill_with_cuts, 1s);
   CHECK(*(*disk.open("spare", OpenMode::Existing))->size() > spare / 4);
+}
+
+TEST_CASE("the spare file is whole after a loan beside which the superblock was saved", "[store]") {
+  const Duration loan = GENERATE(range(1, 40)) * 200us;
+  StoreFixture fixture;
+  fixture.store.reset();
+  sim::SimDisk& disk = fixture.process.disk();
+  StoreParts parts(fixture.process.env(), fixture.options, disk.capacity());
+  parts.space.spare().resize(1 << 20);
+  REQUIRE(sim::run(fixture.world, parts.save_superblock()));
+  disk.set_capacity(disk.capacity() - disk.space()->free_bytes);
+  Scope scope;
+  scope.spawn(borrow_for(parts, loan));
+  REQUIRE(sim::run(fixture.world, parts.save_superblock()));
+  fixture.world.run_for(1s);
+  CHECK(parts.space.spare().size() == 1 << 20);
 }
 
 TEST_CASE("a store starts although the index that it builds anew finds no space", "[store]") {
