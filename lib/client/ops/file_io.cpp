@@ -403,6 +403,8 @@ Task<Result<void>> FileIo::sync_all() {
     const Result<void> synced = co_await sync_file(file, false);
     if (!synced && !file->is_gone()) worst = synced;
   }
+  const Result<void> set = co_await reporter_.sync_sets();
+  if (!set) worst = set;
   co_return worst;
 }
 

@@ -74,6 +74,8 @@ void Reporter::record_open(const File& file, bool for_writing, const SessionId& 
 void Reporter::record_set(InodeNumber inode, const Change& change) {
   forget_old_sets();
   recent_sets_.emplace_back(inode, change);
+  std::erase_if(last_sets_, [this](const auto& one) { return meta_.is_durable({one.first, one.second}); });
+  last_sets_[change.epoch] = std::max(last_sets_[change.epoch], change.index);
   if (const File file = inodes_.find(inode)) {
     record_change(file, change);
     remember_set(file->report_, meta_);
@@ -243,6 +245,7 @@ Task<Result<void>> Reporter::send_report(File file, bool closes, Asked asked, co
       take_in(file, answer->reply, answer->change, reported, asked);
       inodes_.rooms.learn(file, answer->rooms, answer->change.epoch);
       if (is_set) {
+        last_sets_[answer->change.epoch] = std::max(last_sets_[answer->change.epoch], answer->change.index);
         remember_set(report, meta_);
         file->save();
       }
@@ -300,6 +303,20 @@ Task<Result<void>> Reporter::sync(File file) {
     if (durable && report.last_change == change) report.last_change = {};
     co_return durable;
   }
+}
+
+Task<Result<void>> Reporter::sync_sets() {
+  bool is_lost = false;
+  const std::map<std::uint64_t, std::uint64_t> sets = last_sets_;
+  for (const auto& set : sets) {
+    const Change change{set.first, set.second};
+    const Result<void> kept = co_await meta_.make_durable(change);
+    if (!kept && kept.code() != ErrorCode::Stale) co_return kept;
+    is_lost = is_lost || !kept;
+    if (const auto own = last_sets_.find(set.first); own != last_sets_.end() && *own == set) last_sets_.erase(own);
+  }
+  if (is_lost) co_return lost_in_a_power_cut();
+  co_return Result<void>();
 }
 
 bool Reporter::needs_sync(const OpenFile& file, bool data_only) const {

@@ -8,6 +8,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <set>
 #include <utility>
 #include <vector>
@@ -100,6 +101,8 @@ class Reporter {
 
   /// For fsync: size, times and attributes survive a power cut. Io, once: attributes were lost in one.
   Task<Result<void>> sync(File file);
+  /// The same for the attributes that this mount has set, also of files that are not open.
+  Task<Result<void>> sync_sets();
   /// Whether that needs any message. `data_only`: times may lag.
   bool needs_sync(const OpenFile& file, bool data_only) const;
 
@@ -148,6 +151,7 @@ class Reporter {
   std::size_t unmarks_ = 0;               // under way, for such files
   Signal unmarked_;
   std::deque<std::pair<InodeNumber, Change>> recent_sets_;  // until they are durable
+  std::map<std::uint64_t, std::uint64_t> last_sets_;        // the index for each epoch, until sync_sets()
 };
 
 }  // namespace mendfs::client

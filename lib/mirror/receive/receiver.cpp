@@ -178,8 +178,12 @@ Task<Result<Report>> Receiver::receive(Head head) {
   done.sum = note.sum;
   done.lacking.add_all(note.arrival.lacking);
   Applier applier(folder_, std::move(options), std::move(done));
-  if (const Result<void> applied = co_await apply_stream(applier, note); !applied.ok())
+  if (const Result<void> applied = co_await apply_stream(applier, note); !applied.ok()) {
+    // After a long wait for the metaserver, the last changes are much later than the last note.
+    Presence presence(folder_);
+    (void)co_await presence.begin();
     co_return co_await note_failure(applied.error());
+  }
   Report& report = applier.done().report;
   if (report.problem_count == 0)
     for (const std::string& path : note.arrival.lacking) report.add_problem(path, ": it has not arrived");
@@ -267,9 +271,12 @@ Task<Result<void>> Receiver::finish(ProgressNote note) {
     MENDFS_CO_TRY_VOID(co_await remove_tree(folder_, folder_.inode(), links_name, std::move(links), Removal::Final));
     MENDFS_CO_TRY_VOID(co_await set_mtime(folder_.files(), folder_.inode(), note.top_mtime));
     MENDFS_CO_TRY(const bool is_right, co_await has_sum(folder_, *base, folder_.inode(), note.sum));
+    if (is_right)
+      MENDFS_CO_TRY_VOID(
+          co_await set_note(folder_, std::string(protocol::kArrivalName), pack(note.arrival, kStreamLevel)));
+    // What a power cut takes of these steps must not look like somebody's change.
+    MENDFS_CO_TRY_VOID(co_await folder_.files().sync_all());
     if (!is_right) co_return co_await spoil(std::move(note));
-    MENDFS_CO_TRY_VOID(
-        co_await set_note(folder_, std::string(protocol::kArrivalName), pack(note.arrival, kStreamLevel)));
   }
   MENDFS_CO_TRY(const Snapshot taken, co_await folder_.take(name));
   if (taken.key != note.arrival.key) co_return co_await spoil(std::move(note));

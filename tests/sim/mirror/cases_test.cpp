@@ -217,6 +217,31 @@ TEST_CASE_METHOD(Sites, "a run does not write on in a file that its owner has go
   CHECK(read("/copy/image").starts_with("owna"));
 }
 
+TEST_CASE_METHOD(Sites, "a power cut of the target's metaserver at any step needs no --force", "[cases]") {
+  const Duration cut_after = GENERATE(range(0, 80)) * 1ms;
+  const Duration outage = GENERATE(0s, 90s);
+  CAPTURE(cut_after.count(), outage.count());
+  file("/lab/a", "a");
+  mirrored();
+  file("/lab/b", "b");
+  protocol::SetAttributesRequest chmod;
+  chmod.inode = done(find_path(*files, "/lab/a")).inode;
+  chmod.mode = 0600;
+  done(files->set_attributes(chmod));
+  take("second");
+  world.run_for(1s);
+  End source(*this);
+  End target(*this);
+  source.scope.spawn(source.mirror_with(target, {true, "/lab", {}}));
+  target.scope.spawn(target.mirror_with(source, {false, "/copy", {}}));
+  world.run_for(cut_after);
+  cluster.meta().power_cut();
+  world.run_for(outage);
+  cluster.start(cluster.meta());
+  REQUIRE(world.run_until([&] { return source.reports && target.reports; }, 5min));
+  check_arrived(mirrored().snapshot);
+}
+
 TEST_CASE_METHOD(Sites, "a run does not go on after a rollback of its target", "[cases]") {
   file("/lab/a", "a");
   const std::string first = mirrored().snapshot;
