@@ -167,6 +167,8 @@ TEST_CASE("an fsync says once that names or attributes were lost with the metase
   CHECK(mount.cluster.run(mount.filesystem->sync_directory(kRootInode)).ok());
   CHECK(mount.cluster.run(mount.filesystem->fsync(file.handle, false)).code() == ErrorCode::Io);
   CHECK(mount.cluster.run(mount.filesystem->fsync(file.handle, false)).ok());
+  // The fsync has spoken for one file only. Closed files may have lost their attributes too.
+  CHECK(mount.cluster.run(mount.filesystem->sync_all()).code() == ErrorCode::Io);
   CHECK(mount.cluster.run(mount.filesystem->sync_all()).ok());
 }
 
