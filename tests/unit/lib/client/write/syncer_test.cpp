@@ -172,6 +172,24 @@ TEST_CASE("an fsync says once that names or attributes were lost with the metase
   CHECK(mount.cluster.run(mount.filesystem->sync_all()).ok());
 }
 
+TEST_CASE("sync_all says that a mode was lost which went with the size of a closed file", "[client]") {
+  Mounted mount;
+  const Opened file = mount.create("a");
+  REQUIRE(mount.cluster.run(mount.filesystem->sync_all()));
+  mount.write(file.handle, 0, pattern(4000, 1));
+  protocol::SetAttributesRequest mode;
+  mode.inode = file.attributes.inode;
+  mode.mode = 0600;
+  REQUIRE(mount.cluster.run(mount.filesystem->set_attributes(mode)));
+  mount.flush(file.handle);
+  mount.filesystem->release(file.handle);
+  // So long that the mount forgets the file.
+  mount.cluster.world.run_for(60s);
+  ++mount.cluster.names.epoch;
+  CHECK(mount.cluster.run(mount.filesystem->sync_all()).code() == ErrorCode::Io);
+  CHECK(mount.cluster.run(mount.filesystem->sync_all()).ok());
+}
+
 TEST_CASE("fsync makes data and metadata durable, and asks nobody twice", "[client]") {
   Mounted mount;
   const Opened file = mount.create("a");
