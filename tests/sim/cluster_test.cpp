@@ -11,6 +11,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <array>
 #include <catch2/catch.hpp>
 #include <cstdlib>
 #include <vector>
@@ -37,6 +38,11 @@ bool has_drawn(const Shape& shape, std::string_view ingredient) {
   return shape.has(static_cast<Ingredient>(found - kIngredientNames.begin()));
 }
 
+/// These need level 18, and their time in a seed is over before a late `mend upgrade finish`.
+constexpr std::array kNotAtOldLevel{Ingredient::Rescue, Ingredient::FolderRollbacks, Ingredient::Holds};
+
+std::string_view name_of(Ingredient ingredient) { return kIngredientNames[static_cast<std::size_t>(ingredient)]; }
+
 void print_pairs(const std::vector<Ingredients>& runs) {
   for (std::size_t a = 0; a < kIngredientCount; ++a) {
     for (std::size_t b = a; b < kIngredientCount; ++b) {
@@ -46,6 +52,8 @@ void print_pairs(const std::vector<Ingredients>& runs) {
       fmt::print("{:9} met: {} + {}\n", count, kIngredientNames[a], kIngredientNames[b]);
     }
   }
+  for (const Ingredient ingredient : kNotAtOldLevel)
+    fmt::print("{:9} apart: {} + {}\n", 0, name_of(Ingredient::LateFinish), name_of(ingredient));
 }
 
 void print_rare_branches() {
