@@ -24,6 +24,11 @@ void remember_set(FileReport& report, const MetaClient& meta) {
     report.last_set = report.last_change;
 }
 
+/// What a program has chosen cannot be found again if the metaserver loses it.
+bool has_chosen_times(const Unreported& unreported) {
+  return unreported.is_mtime_set || (unreported.are_times_set && unreported.atime);
+}
+
 bool is_yet_to_be_synced(const Change& change, const MetaClient& meta) {
   return change.epoch == meta.epoch() && !meta.is_durable(change);
 }
@@ -238,7 +243,7 @@ Task<Result<void>> Reporter::send_report(File file, bool closes, Asked asked, co
     const Unreported reported = report.unreported;
     const std::uint64_t size = file->writes().committed_end();
     protocol::ReportRequest request = make_report(file, closes);
-    const bool is_set = reported.changes_mode_or_owner(file->attributes());
+    const bool is_set = reported.changes_mode_or_owner(file->attributes()) || has_chosen_times(reported);
     const MetaClient::Condition is_current = while_size_stands(file, condition);
     auto answer = co_await meta_.call(std::move(request), file->inode, &is_current);
     if (answer) {
@@ -285,13 +290,13 @@ bool Reporter::is_busy(const OpenFile& file) {
 
 Task<Result<void>> Reporter::sync(File file) {
   FileReport& report = file->report_;
-  const Change set = report.last_set;
-  const Result<void> kept = co_await meta_.make_durable(set);
-  const bool is_lost = kept.code() == ErrorCode::Stale;
-  if ((kept || is_lost) && report.last_set == set) report.last_set = {};
-  if (is_lost) co_return lost_in_a_power_cut();
-  if (!kept) co_return kept;
   for (;;) {
+    const Change set = report.last_set;
+    const Result<void> kept = co_await meta_.make_durable(set);
+    const bool is_lost = kept.code() == ErrorCode::Stale;
+    if ((kept || is_lost) && report.last_set == set) report.last_set = {};
+    if (is_lost) co_return lost_in_a_power_cut();
+    if (!kept) co_return kept;
     const std::optional<std::int64_t> mtime = report.unreported.mtime;
     MENDFS_CO_TRY_VOID(co_await this->report(file));
     const bool is_reported = mtime && file->attributes().mtime == *mtime;
@@ -301,6 +306,7 @@ Task<Result<void>> Reporter::sync(File file) {
     if (durable.code() == ErrorCode::Stale || file->epoch() != meta_.epoch()) continue;
     if (durable && is_reported) report.durable_mtime = mtime;
     if (durable && report.last_change == change) report.last_change = {};
+    if (durable && report.last_set == change) report.last_set = {};
     co_return durable;
   }
 }

@@ -190,6 +190,30 @@ TEST_CASE("sync_all says that a mode was lost which went with the size of a clos
   CHECK(mount.cluster.run(mount.filesystem->sync_all()).ok());
 }
 
+TEST_CASE("an fsync says that a time was lost which went with a report of the size", "[client]") {
+  Mounted mount;
+  const Opened file = mount.create("a");
+  REQUIRE(mount.cluster.run(mount.filesystem->sync_all()));
+  mount.write(file.handle, 0, pattern(4000, 1));
+  protocol::SetAttributesRequest times;
+  times.inode = file.attributes.inode;
+  times.mtime.emplace().time = 1234;
+  REQUIRE(mount.cluster.run(mount.filesystem->set_attributes(times)));
+  FakeNamespace& names = mount.cluster.names;
+  REQUIRE(names.inodes.at(times.inode).mtime != 1234);
+  const bool is_reported_before = GENERATE(true, false);
+  if (is_reported_before) mount.flush(file.handle);
+
+  std::optional<Result<void>> synced;
+  Scope scope;
+  scope.spawn(sim::detail::keep_result(mount.filesystem->fsync(file.handle, false), &synced));
+  REQUIRE(mount.cluster.world.run_until([&] { return names.inodes.at(times.inode).mtime == 1234; }, 1s));
+  ++names.epoch;
+  REQUIRE(mount.cluster.world.run_until([&] { return synced.has_value(); }, 10s));
+  CHECK(synced->code() == ErrorCode::Io);
+  CHECK(mount.cluster.run(mount.filesystem->fsync(file.handle, false)).ok());
+}
+
 TEST_CASE("fsync makes data and metadata durable, and asks nobody twice", "[client]") {
   Mounted mount;
   const Opened file = mount.create("a");
