@@ -16,12 +16,12 @@
 #include "env/loop.h"
 #include "env/random.h"
 #include "env/task.h"
+#include "env/within.h"
 #include "gateway/files/condition.h"
 #include "gateway/files/fetches.h"
 #include "gateway/files/grant.h"
 #include "gateway/files/kept_pieces.h"
 #include "gateway/files/name_locks.h"
-#include "gateway/files/patience.h"
 #include "gateway/files/rights.h"
 
 namespace mendfs::gateway {

@@ -7,10 +7,10 @@
 #include <utility>
 
 #include "block/checksum.h"
+#include "env/within.h"
 #include "gateway/files/beside_loop.h"
 #include "gateway/files/implied_folders.h"
 #include "gateway/files/overdraft.h"
-#include "gateway/files/patience.h"
 #include "gateway/files/room.h"
 #include "protocol/common/timing.h"
 #include "protocol/meta/mode.h"

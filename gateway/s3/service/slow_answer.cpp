@@ -3,7 +3,7 @@
 #include <chrono>
 #include <utility>
 
-#include "gateway/files/patience.h"
+#include "env/within.h"
 #include "gateway/s3/wire/documents.h"
 
 namespace mendfs::gateway::s3 {

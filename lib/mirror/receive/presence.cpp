@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "env/future.h"
+#include "env/within.h"
 #include "mirror/base/change_walk.h"
 #include "mirror/receive/edits.h"
 #include "mirror/receive/progress_note.h"
@@ -26,25 +27,29 @@ Task<Result<WallTime>> touch_folder(Folder& folder) {
   co_return touched.ctime;
 }
 
+Task<Result<void>> note_presence(Folder& folder) {
+  MENDFS_CO_TRY_VOID(co_await folder.check_lock());
+  MENDFS_CO_TRY(const WallTime now, co_await touch_folder(folder));
+  co_return co_await set_note(folder, std::string(kPresenceName), pack(now, kStreamLevel));
+}
+
 }  // namespace
 
 Task<Result<void>> Presence::begin() {
-  MENDFS_CO_TRY_VOID(co_await note_once());
+  MENDFS_CO_TRY_VOID(co_await note_presence(folder_));
   scope_.spawn(keep_noting());
   co_return Result<void>();
-}
-
-Task<Result<void>> Presence::note_once() {
-  MENDFS_CO_TRY_VOID(co_await folder_.check_lock());
-  MENDFS_CO_TRY(const WallTime now, co_await touch_folder(folder_));
-  co_return co_await set_note(folder_, std::string(kPresenceName), pack(now, kStreamLevel));
 }
 
 Task<void> Presence::keep_noting() {
   while (state_.ok()) {
     co_await sleep_for(folder_.loop(), kPresenceEvery);
-    state_ = co_await note_once();
+    state_ = co_await note_presence(folder_);
   }
+}
+
+Task<void> note_last_presence(Folder& folder) {
+  (void)co_await within(folder.loop(), kPresenceEvery, note_presence(folder));
 }
 
 Task<Result<bool>> was_changed_in_absence(Folder& folder, InodeNumber base) {

@@ -16,13 +16,16 @@ class Presence {
   Result<void> check() const { return state_; }
 
  private:
-  Task<Result<void>> note_once();
   Task<void> keep_noting();
 
   Folder& folder_;
   Result<void> state_;
   Scope scope_;  // last: its coroutine uses all of the above
 };
+
+/// For a run that has failed: after a long wait for the metaserver, its last changes are much later than its last note.
+/// Gives up after a few seconds, so that the run ends while the metaserver is down.
+Task<void> note_last_presence(Folder& folder);
 
 /// Returns whether somebody has changed the folder well after the last receiver was present. `base` may be 0.
 Task<Result<bool>> was_changed_in_absence(Folder& folder, InodeNumber base);

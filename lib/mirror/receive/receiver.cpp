@@ -179,9 +179,7 @@ Task<Result<Report>> Receiver::receive(Head head) {
   done.lacking.add_all(note.arrival.lacking);
   Applier applier(folder_, std::move(options), std::move(done));
   if (const Result<void> applied = co_await apply_stream(applier, note); !applied.ok()) {
-    // After a long wait for the metaserver, the last changes are much later than the last note.
-    Presence presence(folder_);
-    (void)co_await presence.begin();
+    co_await note_last_presence(folder_);
     co_return co_await note_failure(applied.error());
   }
   Report& report = applier.done().report;

@@ -242,6 +242,22 @@ TEST_CASE_METHOD(Sites, "a power cut of the target's metaserver at any step need
   check_arrived(mirrored().snapshot);
 }
 
+TEST_CASE_METHOD(Sites, "a receiver whose source is gone ends while its metaserver is down", "[cases]") {
+  file("/lab/image", std::string(100'000, 'i'));
+  End source(*this);
+  End target(*this);
+  const mirror::Wishes slowly{.bytes_per_second = 10'000};
+  source.scope.spawn(source.mirror_with(target, {true, "/lab", slowly}));
+  target.scope.spawn(target.mirror_with(source, {false, "/copy", slowly}));
+  world.run_for(2s);
+  source.scope.cancel_all();
+  world.run_for(1s);
+  cluster.meta().kill();
+  MemoryPipe(source.in, target.in).close();
+  REQUIRE(world.run_until([&] { return target.reports.has_value(); }, 15s));
+  CHECK_FALSE(target.reports->ok());
+}
+
 TEST_CASE_METHOD(Sites, "a run does not go on after a rollback of its target", "[cases]") {
   file("/lab/a", "a");
   const std::string first = mirrored().snapshot;

@@ -1,4 +1,4 @@
-// Ends a wait for the filesystem's servers: a client of the gateway hears soon that they are away.
+// Ends a wait for the filesystem's servers, which would else last for as long as they are away.
 #pragma once
 
 #include <optional>
@@ -9,7 +9,7 @@
 #include "env/loop.h"
 #include "env/task.h"
 
-namespace mendfs::gateway {
+namespace mendfs {
 
 namespace detail {
 template <class T>
@@ -29,4 +29,4 @@ Task<Result<T>> within(Loop& loop, Duration max, Task<Result<T>> operation) {
   co_return std::move(*result);
 }
 
-}  // namespace mendfs::gateway
+}  // namespace mendfs
