@@ -18,7 +18,7 @@ constexpr Duration kSpaceEvery = std::chrono::milliseconds(500);
 Task<Result<Reply>> answer_slowly(Loop& loop, Exchange& exchange, std::string request_id, Task<Result<Reply>> work) {
   auto done = make_promise<Result<Reply>>(loop);
   Scope scope;
-  scope.spawn(gateway::detail::tell(std::move(work), done.first));
+  scope.spawn(mendfs::detail::tell(std::move(work), done.first));
   std::optional<Result<Reply>> result = co_await done.second.until(loop.now() + kSilentMax);
   if (result) co_return std::move(*result);
   exchange.begin_chunks(200, {{"Content-Type", "application/xml"}, {"x-amz-request-id", request_id}});
