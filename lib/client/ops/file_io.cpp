@@ -337,6 +337,7 @@ Task<Result<void>> FileIo::fsync(HandleId id, bool data_only) {
   MENDFS_CO_TRY(const std::shared_ptr<Handle> handle, handles_.find_to_tell(id));
   const Result<void> synced = co_await sync_handle(handle, data_only);
   if (handle->loss() && handle->loss()->code == synced.code()) (void)handle->take_loss();
+  if (synced.code() == ErrorCode::Io) Reporter::forget_loss(handle->file);
   const std::optional<Error> earlier = handle->take_loss_left_to_fsync();
   const bool was_untold = Handles::take_untold_loss(handle->file);
   if (!synced || earlier || was_untold) handles_.save_when_told(id);
@@ -405,6 +406,10 @@ Task<Result<void>> FileIo::sync_all() {
   }
   const Result<void> set = co_await reporter_.sync_sets();
   if (!set) worst = set;
+  if (worst.code() == ErrorCode::Io) {
+    for (const File& file : files) Reporter::forget_loss(file);
+    reporter_.forget_loss();
+  }
   co_return worst;
 }
 

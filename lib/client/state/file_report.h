@@ -7,6 +7,7 @@
 #include <optional>
 
 #include "client/session/meta_client.h"
+#include "client/state/unsynced_attributes.h"
 #include "protocol/meta/meta.h"
 
 namespace mendfs::client {
@@ -54,10 +55,9 @@ struct FileReport {
   bool may_owe = false;       // the metaserver asks for a report before it tells others of the file
   bool is_told_soon = false;  // the file was closed, and a call for many is about to report it and to remove its mark
 
-  /// Our last change of the file, and our last that is not reported again if the metaserver loses it, as far as they
-  /// may not be durable.
+  /// Our last change of the file, as far as it may not be durable.
   Change last_change;
-  Change last_set;
+  UnsyncedAttributes sets;
   /// The last time of a write that was reported and is durable.
   std::optional<std::int64_t> durable_mtime;
 };

@@ -27,7 +27,7 @@ OpenFile::OpenFile(Loop& loop, const FileNote& note) : OpenFile(loop, note.attri
   unsynced_.doubt();  // nobody has watched the servers meanwhile
   report_.unreported = note.unreported;
   report_.last_change = note.last_change;
-  report_.last_set = note.last_set;
+  report_.sets.add(note.last_set);
   use_.has_untold_loss = note.has_untold_loss;
   use_.last_used = loop.now();
 }
@@ -45,7 +45,7 @@ void OpenFile::save() {
                                .unsynced = unsynced_.parts(),
                                .unreported = report_.unreported,
                                .last_change = report_.last_change,
-                               .last_set = report_.last_set});
+                               .last_set = report_.sets.oldest()});
 }
 
 void OpenFile::learn(const protocol::Attributes& newer, std::uint64_t epoch) {

@@ -89,7 +89,9 @@ class OpenFile {
   /// Bytes were committed that the metaserver's size does not cover.
   bool is_longer_than_reported() const { return writes_.committed_end() > attributes_.size; }
   /// The metaserver has to be told of a size or of the time of a write.
-  bool is_to_report() const { return !is_gone_ && (is_longer_than_reported() || report_.unreported.mtime.has_value()); }
+  bool is_to_report() const {
+    return !is_gone_ && (is_longer_than_reported() || report_.unreported.mtime || report_.unreported.atime);
+  }
 
   /// Held by whoever changes its size or times at the metaserver.
   Mutex metadata;

@@ -5,7 +5,6 @@
 
 #include "base/assert.h"
 #include "base/page_size.h"
-#include "client/base/errors.h"
 #include "client/base/retry.h"
 #include "protocol/common/timing.h"
 #include "protocol/meta/mode.h"
@@ -17,16 +16,9 @@ using protocol::Attributes;
 
 namespace {
 
-/// Requires: the last change is one that set something. What was set under an earlier start of the metaserver may be
-/// lost; then an fsync has to say so, and asks for that one first.
-void remember_set(FileReport& report, const MetaClient& meta) {
-  if (report.last_set.epoch == report.last_change.epoch || meta.is_durable(report.last_set))
-    report.last_set = report.last_change;
-}
-
 /// What a program has chosen cannot be found again if the metaserver loses it.
-bool has_chosen_times(const Unreported& unreported) {
-  return unreported.is_mtime_set || (unreported.are_times_set && unreported.atime);
+bool has_chosen_values(const Unreported& unreported, const Attributes& known) {
+  return unreported.is_mtime_set || unreported.atime || unreported.changes_mode_or_owner(known);
 }
 
 bool is_yet_to_be_synced(const Change& change, const MetaClient& meta) {
@@ -79,11 +71,12 @@ void Reporter::record_open(const File& file, bool for_writing, const SessionId& 
 void Reporter::record_set(InodeNumber inode, const Change& change) {
   forget_old_sets();
   recent_sets_.emplace_back(inode, change);
-  std::erase_if(last_sets_, [this](const auto& one) { return meta_.is_durable({one.first, one.second}); });
-  last_sets_[change.epoch] = std::max(last_sets_[change.epoch], change.index);
+  all_sets_.forget_durable(meta_);
+  all_sets_.add(change);
   if (const File file = inodes_.find(inode)) {
     record_change(file, change);
-    remember_set(file->report_, meta_);
+    file->report_.sets.forget_durable(meta_);
+    file->report_.sets.add(change);
     file->save();
   }
 }
@@ -95,9 +88,9 @@ void Reporter::forget_old_sets() {
 void Reporter::record_handle(const File& file) {
   forget_old_sets();
   for (const auto& [inode, change] : recent_sets_) {
-    if (inode != file->inode || change <= file->report_.last_set || !is_yet_to_be_synced(change, meta_)) continue;
+    if (inode != file->inode || !is_yet_to_be_synced(change, meta_)) continue;
     record_change(file, change);
-    remember_set(file->report_, meta_);
+    file->report_.sets.add(change);
   }
 }
 
@@ -243,17 +236,13 @@ Task<Result<void>> Reporter::send_report(File file, bool closes, Asked asked, co
     const Unreported reported = report.unreported;
     const std::uint64_t size = file->writes().committed_end();
     protocol::ReportRequest request = make_report(file, closes);
-    const bool is_set = reported.changes_mode_or_owner(file->attributes()) || has_chosen_times(reported);
+    const bool is_set = has_chosen_values(reported, file->attributes());
     const MetaClient::Condition is_current = while_size_stands(file, condition);
     auto answer = co_await meta_.call(std::move(request), file->inode, &is_current);
     if (answer) {
       take_in(file, answer->reply, answer->change, reported, asked);
       inodes_.rooms.learn(file, answer->rooms, answer->change.epoch);
-      if (is_set) {
-        last_sets_[answer->change.epoch] = std::max(last_sets_[answer->change.epoch], answer->change.index);
-        remember_set(report, meta_);
-        file->save();
-      }
+      if (is_set) record_set(file->inode, answer->change);
       // What was reported before is lost: once more, with this.
       if (size > file->attributes().size) continue;
       co_return Result<void>{};
@@ -281,7 +270,9 @@ Task<Result<void>> Reporter::report_for_close(File file) {
 
 void Reporter::record_report(const File& file, const Attributes& known, const Change& change) {
   const Unreported reported = file->report_.unreported;
+  const bool is_set = has_chosen_values(reported, file->attributes());
   take_in(file, known, change, reported, Asked::ByNobody);
+  if (is_set) record_set(file->inode, change);
 }
 
 bool Reporter::is_busy(const OpenFile& file) {
@@ -291,12 +282,7 @@ bool Reporter::is_busy(const OpenFile& file) {
 Task<Result<void>> Reporter::sync(File file) {
   FileReport& report = file->report_;
   for (;;) {
-    const Change set = report.last_set;
-    const Result<void> kept = co_await meta_.make_durable(set);
-    const bool is_lost = kept.code() == ErrorCode::Stale;
-    if ((kept || is_lost) && report.last_set == set) report.last_set = {};
-    if (is_lost) co_return lost_in_a_power_cut();
-    if (!kept) co_return kept;
+    MENDFS_CO_TRY_VOID(co_await report.sets.sync(meta_));
     const std::optional<std::int64_t> mtime = report.unreported.mtime;
     MENDFS_CO_TRY_VOID(co_await this->report(file));
     const bool is_reported = mtime && file->attributes().mtime == *mtime;
@@ -304,36 +290,23 @@ Task<Result<void>> Reporter::sync(File file) {
     const Result<void> durable = co_await meta_.make_durable(change);
     // The metaserver lost the end of its log in a power cut, and perhaps our last report with it: once more.
     if (durable.code() == ErrorCode::Stale || file->epoch() != meta_.epoch()) continue;
-    if (durable && is_reported) report.durable_mtime = mtime;
-    if (durable && report.last_change == change) report.last_change = {};
-    if (durable && report.last_set == change) report.last_set = {};
-    co_return durable;
+    if (!durable) co_return durable;
+    if (is_reported) report.durable_mtime = mtime;
+    if (report.last_change == change) report.last_change = {};
+    // A report that was on its way may have set something, just before a power cut.
+    co_return co_await report.sets.sync(meta_);
   }
-}
-
-Task<Result<void>> Reporter::sync_sets() {
-  bool is_lost = false;
-  const std::map<std::uint64_t, std::uint64_t> sets = last_sets_;
-  for (const auto& set : sets) {
-    const Change change{set.first, set.second};
-    const Result<void> kept = co_await meta_.make_durable(change);
-    if (!kept && kept.code() != ErrorCode::Stale) co_return kept;
-    is_lost = is_lost || !kept;
-    if (const auto own = last_sets_.find(set.first); own != last_sets_.end() && *own == set) last_sets_.erase(own);
-  }
-  if (is_lost) co_return lost_in_a_power_cut();
-  co_return Result<void>();
 }
 
 bool Reporter::needs_sync(const OpenFile& file, bool data_only) const {
-  if (!meta_.is_durable(file.report_.last_change) || !meta_.is_durable(file.report_.last_set)) return true;
+  if (!meta_.is_durable(file.report_.last_change) || !file.report_.sets.are_durable(meta_)) return true;
   return file.is_longer_than_reported() || (!data_only && (file.epoch() != meta_.epoch() || needs_times_sync(file)));
 }
 
 /// Not where nothing is new but the time of a write, by less than a tick.
 bool Reporter::needs_times_sync(const OpenFile& file) const {
   const Unreported& unreported = file.report_.unreported;
-  if (!unreported.mtime || unreported.are_times_set) return file.is_to_report();
+  if (!unreported.mtime || unreported.are_times_set || unreported.atime) return file.is_to_report();
   const std::int64_t known = file.attributes().mtime;
   const std::int64_t later = *unreported.mtime - known;
   return file.report_.durable_mtime != known || later < 0 ||
@@ -351,7 +324,7 @@ Task<void> Reporter::close(File file) {
   }
   if (file->use().writer_count > 0 || file->is_gone()) co_return;
   const FileReport& report = file->report_;
-  const bool has_only_mark = report.has_mark && !report.is_written && !file->is_to_report() && !report.unreported.atime;
+  const bool has_only_mark = report.has_mark && !report.is_written && !file->is_to_report();
   if ((has_only_mark || may_owe(*file)) && !file->metadata.is_locked())
     report_with_others(file);
   else

@@ -8,7 +8,6 @@
 
 #include <cstdint>
 #include <deque>
-#include <map>
 #include <set>
 #include <utility>
 #include <vector>
@@ -99,10 +98,13 @@ class Reporter {
   /// Whether it has something to do for the file.
   static bool is_busy(const OpenFile& file);
 
-  /// For fsync: size, times and attributes survive a power cut. Io, once: attributes were lost in one.
+  /// For fsync: size, times and attributes survive a power cut. Io, until forget_loss(): attributes were lost in one.
   Task<Result<void>> sync(File file);
   /// The same for the attributes that this mount has set, also of files that are not open.
-  Task<Result<void>> sync_sets();
+  Task<Result<void>> sync_sets() { return all_sets_.sync(meta_); }
+  /// The program gets the error of sync(), or that of sync_sets().
+  static void forget_loss(const File& file) { file->report_.sets.forget_loss(); }
+  void forget_loss() { all_sets_.forget_loss(); }
   /// Whether that needs any message. `data_only`: times may lag.
   bool needs_sync(const OpenFile& file, bool data_only) const;
 
@@ -151,7 +153,7 @@ class Reporter {
   std::size_t unmarks_ = 0;               // under way, for such files
   Signal unmarked_;
   std::deque<std::pair<InodeNumber, Change>> recent_sets_;  // until they are durable
-  std::map<std::uint64_t, std::uint64_t> last_sets_;        // the index for each epoch, until sync_sets()
+  UnsyncedAttributes all_sets_;
 };
 
 }  // namespace mendfs::client

@@ -106,6 +106,7 @@ struct FakeNamespace {
   std::uint32_t leader = 0;  // the member of the group that serves
   std::uint64_t log_index = 0;
   std::uint64_t durable = 0;
+  std::set<std::uint64_t> kept_epochs;  // earlier ones, of which nothing was lost
   InodeNumber next_inode = 10;
   RingNumber ring = 1;                           // of new files
   std::uint32_t block_size = kBlockSizeDefault;  // of new files

@@ -285,6 +285,7 @@ Result<CloneRequest::Answer> FakeMetaserver::handle(const CloneRequest& request)
 }
 
 Result<Nothing> FakeMetaserver::handle(const SyncMetaRequest& request) {
+  if (names_.kept_epochs.contains(request.epoch)) return Nothing{};
   if (request.index > 0 && request.epoch != names_.epoch) return Error{ErrorCode::Stale, "lost"};
   ++names_.syncs;
   names_.durable = names_.log_index;

@@ -214,6 +214,94 @@ TEST_CASE("an fsync says that a time was lost which went with a report of the si
   CHECK(mount.cluster.run(mount.filesystem->fsync(file.handle, false)).ok());
 }
 
+/// A file that is durable and then written again, so that times which are set go with its next report.
+struct RewrittenFile {
+  RewrittenFile() {
+    REQUIRE(mount.cluster.run(mount.filesystem->sync_all()));
+    mount.write(file.handle, 0, pattern(4000, 1));
+  }
+
+  void set(void (*fill)(protocol::SetAttributesRequest&)) {
+    protocol::SetAttributesRequest request;
+    request.inode = file.attributes.inode;
+    fill(request);
+    REQUIRE(mount.cluster.run(mount.filesystem->set_attributes(request)));
+  }
+  void set_mtime() {
+    set([](protocol::SetAttributesRequest& request) { request.mtime.emplace().time = 1234; });
+  }
+  void set_stores_hanging(bool hangs) {
+    for (FakeStore& store : mount.cluster.stores) store.hangs = hangs;
+  }
+  Result<void> fsync() { return mount.cluster.run(mount.filesystem->fsync(file.handle, false)); }
+  const Attributes& stored() const { return names.inodes.at(file.attributes.inode); }
+
+  Mounted mount;
+  FakeNamespace& names = mount.cluster.names;
+  Opened file = mount.create("a");
+};
+
+TEST_CASE_METHOD(RewrittenFile, "an fsync says that a time was lost whose report it had to wait for", "[client]") {
+  set_stores_hanging(true);
+  set_mtime();
+  mount.cluster.metaserver().loop().set_paused(true);
+  mount.cluster.world.run_for(1500ms);
+  set_stores_hanging(false);
+  std::optional<Result<void>> synced;
+  Scope scope;
+  scope.spawn(sim::detail::keep_result(mount.filesystem->fsync(file.handle, false), &synced));
+  mount.cluster.world.run_for(3s);
+  mount.cluster.metaserver().loop().set_paused(false);
+  REQUIRE(mount.cluster.world.run_until([&] { return stored().mtime == 1234; }, 1s));
+  REQUIRE(stored().size == 0);
+  ++names.epoch;
+  REQUIRE(mount.cluster.world.run_until([&] { return synced.has_value(); }, 10s));
+  CHECK(synced->code() == ErrorCode::Io);
+  CHECK(fsync().ok());
+}
+
+TEST_CASE_METHOD(RewrittenFile, "a cancelled fsync leaves a lost time for the next one", "[client]") {
+  set_mtime();
+  mount.flush(file.handle);
+  ++names.epoch;
+  set_stores_hanging(true);
+  {
+    std::optional<Result<void>> synced;
+    Scope scope;
+    scope.spawn(sim::detail::keep_result(mount.filesystem->fsync(file.handle, false), &synced));
+    mount.cluster.world.run_for(1s);
+    REQUIRE_FALSE(synced);
+  }
+  set_stores_hanging(false);
+  CHECK(fsync().code() == ErrorCode::Io);
+  CHECK(fsync().ok());
+}
+
+TEST_CASE_METHOD(RewrittenFile, "a time that survived a restart does not hide a mode that was lost", "[client]") {
+  set_mtime();
+  mount.flush(file.handle);
+  names.kept_epochs.insert(names.epoch++);
+  set([](protocol::SetAttributesRequest& request) { request.mode = 0600; });
+  const bool is_kept = GENERATE(false, true);
+  if (is_kept) names.kept_epochs.insert(names.epoch);
+  ++names.epoch;
+  CHECK(fsync().code() == (is_kept ? ErrorCode::Ok : ErrorCode::Io));
+  CHECK(fsync().ok());
+}
+
+TEST_CASE_METHOD(RewrittenFile, "an fsync stores an atime that was set before a truncate", "[client]") {
+  set([](protocol::SetAttributesRequest& request) { request.atime.emplace().time = 1234; });
+  REQUIRE(mount.cluster.run(mount.filesystem->fsync(file.handle, true)));
+  mount.write(file.handle, 0, pattern(4000, 2));
+  set([](protocol::SetAttributesRequest& request) { request.atime.emplace().time = 5678; });
+  set([](protocol::SetAttributesRequest& request) {
+    request.size = 4000;
+    request.mtime.emplace().now = true;
+  });
+  REQUIRE(fsync().ok());
+  CHECK(stored().atime == 5678);
+}
+
 TEST_CASE("fsync makes data and metadata durable, and asks nobody twice", "[client]") {
   Mounted mount;
   const Opened file = mount.create("a");
