@@ -215,6 +215,9 @@ Task<Result<void>> Names::sync(InodeNumber directory) {
     const Result<void> durable = co_await meta_.make_durable(change);
     is_lost = is_lost || durable.code() == ErrorCode::Stale;
     if (!durable && durable.code() != ErrorCode::Stale) co_return durable;
+  }
+  // Only after the last wait: a sync that is cancelled must leave a loss for the next one.
+  for (const Change& change : changes) {
     const auto entry = changed_.find({directory, change.epoch});
     if (entry != changed_.end() && entry->second == change.index) changed_.erase(entry);
   }

@@ -29,15 +29,18 @@ Change UnsyncedAttributes::oldest() const {
 
 Task<Result<void>> UnsyncedAttributes::sync(MetaClient& meta) {
   const std::map<std::uint64_t, std::uint64_t> asked = last_by_epoch_;
+  // While this waits, another sync may tell of the same loss, and forget it.
+  bool is_lost = lost_.has_value();
   for (const auto& last : asked) {
     const Change change{last.first, last.second};
     const Result<void> kept = co_await meta.make_durable(change);
     if (!kept && kept.code() != ErrorCode::Stale) co_return kept;
     if (!kept) lost_ = change;
+    is_lost = is_lost || !kept;
     const auto own = last_by_epoch_.find(change.epoch);
     if (own != last_by_epoch_.end() && *own == last) last_by_epoch_.erase(own);
   }
-  if (lost_) co_return lost_in_a_power_cut();
+  if (is_lost) co_return lost_in_a_power_cut();
   co_return Result<void>();
 }
 

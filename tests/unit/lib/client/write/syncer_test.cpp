@@ -172,6 +172,23 @@ TEST_CASE("an fsync says once that names or attributes were lost with the metase
   CHECK(mount.cluster.run(mount.filesystem->sync_all()).ok());
 }
 
+TEST_CASE("a cancelled fsync of a folder leaves a lost name for the next one", "[client]") {
+  Mounted mount;
+  FakeNamespace& names = mount.cluster.names;
+  mount.create("a");
+  ++names.epoch;
+  mount.create("b");
+  {
+    std::optional<Result<void>> synced;
+    Scope scope;
+    scope.spawn(sim::detail::keep_result(mount.filesystem->sync_directory(kRootInode), &synced));
+    REQUIRE(mount.cluster.world.run_until([&] { return names.durable == names.log_index; }, 1s));
+    REQUIRE_FALSE(synced);
+  }
+  CHECK(mount.cluster.run(mount.filesystem->sync_directory(kRootInode)).code() == ErrorCode::Io);
+  CHECK(mount.cluster.run(mount.filesystem->sync_directory(kRootInode)).ok());
+}
+
 TEST_CASE("sync_all says that a mode was lost which went with the size of a closed file", "[client]") {
   Mounted mount;
   const Opened file = mount.create("a");
