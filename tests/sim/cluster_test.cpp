@@ -179,6 +179,12 @@ TEST_CASE("a drain keeps the rescue copy that reaches furthest while the others 
   CHECK(outcome.met.has(Ingredient::RescueAmidFaults));
 }
 
+TEST_CASE("restores from a snapshot under a wrong clock crowd the second oldest version out") {
+  const Outcome outcome = simulate(622484185000125);
+  CHECK(outcome.failure == "");
+  CHECK(outcome.excused.contains("a version has made way for nine newer ones"));
+}
+
 TEST_CASE("a loss is reported again if the worker dies just as fsync answers") {
   const Outcome outcome = simulate(151217424000235);
   CHECK(outcome.failure == "");

@@ -21,6 +21,7 @@ constexpr const char* kUndoneNotes = "/undo/notes";
 constexpr std::uint32_t kUndoneFileMode = S_IFREG | 0644;
 constexpr std::size_t kUndoneSize = 3 * kBlockSizeDefault + 7;
 constexpr int kRestoresAtEndMax = 200;
+constexpr std::size_t kVersionsOfAName = 10;
 
 /// They differ in their bytes and in their sizes.
 std::string notes_number(std::size_t number) {
@@ -175,6 +176,11 @@ Task<Result<std::string>> Undoer::compare_versions(client::Filesystem& filesyste
   }
   if (left.empty() || journal_.excuse(may_be_gone, "a file has left the trash for want of space"))
     co_return std::string();
+  // undo.md: "A name keeps 10 versions: the oldest, and the 9 newest." Each clone from a snapshot adds one.
+  const auto in_snapshots =
+      std::ranges::count(older.entries, protocol::TrashReason::Snapshot, &protocol::TrashEntry::reason);
+  const bool is_crowded_out = older.entries.size() - in_snapshots == kVersionsOfAName && left.size() < versions_.size();
+  if (journal_.excuse(is_crowded_out, "a version has made way for nine newer ones")) co_return std::string();
   co_return std::string("a version is gone");
 }
 
