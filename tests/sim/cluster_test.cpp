@@ -87,16 +87,18 @@ TEST_CASE("a cluster under faults loses nothing it acknowledged and mends itself
     const Outcome again = simulate(seed);
     CHECK(outcome.trace == again.trace);
   }
-  // scripts/sim adds these lines up.
+  // scripts/sim adds these lines up, and judges the sums: of hundreds of small batches, one is beyond a bound by
+  // chance.
+  const bool is_batch = number_from_environment("MENDFS_SIM_PAIRS", 0) != 0;
   fmt::print("{:9} checked: reads\n", total.checks);
   for (const auto& [what, times] : total.checked) fmt::print("{:9} checked: {}\n", times, what);
   for (const auto& [reason, seed_count] : total.excused) {
     fmt::print("{:9} excused: {}\n", seed_count, reason);
     fmt::print("{:9} percent: {}\n", excuse_percent(reason), reason);
     INFO("too many seeds need the excuse: " << reason);
-    CHECK(seed_count <= excuse_bound(reason, count));
+    CHECK((is_batch || seed_count <= excuse_bound(reason, count)));
   }
-  if (number_from_environment("MENDFS_SIM_PAIRS", 0) == 0) return;
+  if (!is_batch) return;
   print_pairs(runs);
   print_rare_branches();
 }
