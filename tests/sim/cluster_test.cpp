@@ -187,6 +187,12 @@ TEST_CASE("restores from a snapshot under a wrong clock crowd the second oldest 
   CHECK(outcome.excused.contains("a version has made way for nine newer ones"));
 }
 
+TEST_CASE("a seed ends where a drain and damage have taken both copies") {
+  const Outcome outcome = simulate(622484185002000);
+  CHECK(outcome.failure == "");
+  CHECK(outcome.excused.contains("a damaged replica restarted after the other was replaced"));
+}
+
 TEST_CASE("a loss is reported again if the worker dies just as fsync answers") {
   const Outcome outcome = simulate(151217424000235);
   CHECK(outcome.failure == "");

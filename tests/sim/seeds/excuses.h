@@ -31,6 +31,7 @@ inline std::uint64_t excuse_percent(std::string_view reason) {
       {"the replica sets have used up a spare file", 0},
       {"records of files and layers have filled the disks", 0},
       {"deletions wait for space", 0},
+      {"a damaged replica restarted after the other was replaced", 0},
   });
   constexpr std::uint64_t kRarePercent = 5;
   const auto usual = std::ranges::find(kUsual, reason, &Usual::reason);

@@ -145,6 +145,8 @@ class Run {
       journal_.fail("the users are stuck although all is well: " + describe());
     users_.stop_reader();
     if (journal_.failure.empty()) converge();
+    if (journal_.excuse(have_both_copies_failed(), "a damaged replica restarted after the other was replaced"))
+      journal_.failure.clear();
     if (!journal_.failure.empty()) journal_.failure += "\nThe servers now: " + diagnose();
     Outcome outcome{journal_.failure, world_.trace(), summary(), journal_.shared.reads, journal_.excused, met(), {}};
     outcome.checked = {{"locks", journal_.locked.grants},
@@ -378,6 +380,19 @@ class Run {
       }
     }
     return journal_.failure.empty();
+  }
+
+  /// fault-model.md: "If the other server restarts before the new copies are made, and cannot read a record that it
+  /// must replay, both copies of those groups have failed. They are declared lost". The fault plan cannot foresee that
+  /// if the bits flip before the drain begins. The run ends there.
+  bool have_both_copies_failed() {
+    if (!faults_.has_flipped() || journal_.failure.find(invariant::kOnEveryHolder) == std::string::npos) return false;
+    Ranges declared_lost;
+    for (Slot slot = 0; slot < cluster_.slot_count(); ++slot)
+      if (store::BlockStore* store = cluster_.store(slot))
+        for (const protocol::LostRange& lost : store->superblock().lost)
+          if (!journal_.wiped.contains(lost.range)) declared_lost.insert(lost.range);
+    return journal_.was_good_copy_away(declared_lost, world_.now());
   }
 
   bool relieve_a_spare() {
