@@ -195,6 +195,8 @@ Result<Position> BlockStore::append(std::span<const Run> runs, SpaceUse use) {
 Result<Position> BlockStore::add_cuts(std::span<const protocol::CutRecord> records, bool frees_space) {
   StoreParts& parts = impl_->parts;
   MENDFS_TRY_VOID(parts.usable());
+  // Cuts that have waited would take new room before the housekeeper sees it, and deleting would still free nothing.
+  if (parts.space.spare().size() < parts.space.least_spare() && parts.check_not_lent()) parts.space.keep_spare();
   Result<void> added = add_records(parts, records);
   if (added.code() == ErrorCode::NoSpace) {
     // The disk may have been filled since it was last asked.

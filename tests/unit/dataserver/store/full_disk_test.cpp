@@ -208,6 +208,22 @@ TEST_CASE("the spare file gets back what deletions took before cuts can take it"
   CHECK(spare_size() == whole);
 }
 
+TEST_CASE("new room goes to a used-up spare file before the cuts that have waited for it", "[store]") {
+  StoreFixture fixture;
+  sim::SimDisk& disk = fixture.process.disk();
+  fixture.append({.inode = 8, .first = 0, .count = 20, .version = {1, 1}});
+  disk.set_capacity(disk.capacity() - disk.space()->free_bytes);
+  fixture.world.run_for(2s);
+  REQUIRE(disk.content("spare").value_or("").empty());
+
+  disk.set_capacity(disk.capacity() + fixture.options.reserve_size);
+  protocol::CutRecord record{.inode = 100, .cuts = {}};
+  record.cuts.add({1, kEndless});
+  while (fixture.store->add_cuts(record)) REQUIRE(++record.inode < 100'000);
+  for (InodeNumber inode = 200'000; fixture.store->add_cuts({inode, CutList(), true});) REQUIRE(++inode < 300'000);
+  CHECK(fixture.store->add_cuts({8, CutList(), true}));
+}
+
 TEST_CASE("segments that are half dead are compacted on a disk without a free byte", "[store]") {
   StoreFixture fixture;
   fixture.store.reset();
