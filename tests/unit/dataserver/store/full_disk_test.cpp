@@ -210,13 +210,16 @@ TEST_CASE("the spare file gets back what deletions took before cuts can take it"
 
 TEST_CASE("new room goes to a used-up spare file before the cuts that have waited for it", "[store]") {
   StoreFixture fixture;
+  fixture.store.reset();
+  fixture.options.reserve_size = 1u << 20;
+  fixture.open();
   sim::SimDisk& disk = fixture.process.disk();
   fixture.append({.inode = 8, .first = 0, .count = 20, .version = {1, 1}});
   disk.set_capacity(disk.capacity() - disk.space()->free_bytes);
   fixture.world.run_for(2s);
   REQUIRE(disk.content("spare").value_or("").empty());
 
-  disk.set_capacity(disk.capacity() + fixture.options.reserve_size);
+  disk.set_capacity(disk.capacity() + fixture.options.reserve_size / 2);
   protocol::CutRecord record{.inode = 100, .cuts = {}};
   record.cuts.add({1, kEndless});
   while (fixture.store->add_cuts(record)) REQUIRE(++record.inode < 100'000);
