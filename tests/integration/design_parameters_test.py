@@ -28,12 +28,14 @@ class DesignParameters(Scenario):
         for server in system.servers:
             server.terminate()
 
-        def contains(store, needle):
-            return any(needle in path.read_bytes() for path in store.rglob("*") if path.is_file())
+        def contains(store, needle, except_in=None):
+            return any(needle in path.read_bytes() for path in store.rglob("*")
+                       if path.is_file() and except_in not in path.parents)
         self.assertTrue(contains(system.metaserver.store, name))
         self.assertFalse(contains(system.metaserver.store, data[:23]), "no file data on the metaserver")
         for server in system.dataservers:
-            self.assertFalse(contains(server.store, name), "no name on a dataserver")
+            self.assertFalse(contains(server.store, name, except_in=server.store / "metadata"),
+                             "no name on a dataserver, except in its rescue copy")
         self.assertTrue(any(contains(server.store, data[:23]) for server in system.dataservers))
 
     def test_02_there_is_one_metaserver(self):
