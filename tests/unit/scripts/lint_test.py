@@ -118,7 +118,7 @@ class Lint(unittest.TestCase):
 
     def test_an_old_file_that_has_moved_is_named(self):
         (self.root / "lib/old.cpp").unlink()
-        self.assert_finds("tidy", "there is no lib/old.cpp")
+        self.assert_finds("exempt", "there is no lib/old.cpp")
 
     def test_a_missing_tool_is_a_failure(self):
         self.write("lib/new.cpp", "int number;\n")
