@@ -129,8 +129,10 @@ TEST_CASE("an acknowledged write that a complete holder lacks is noticed", "[inv
   cluster.hold(0, {kTerm, 2});
   cluster.hold(1, {kTerm, 1});
   SECTION("at once") {
+    CHECK_FALSE(cluster.invariants.range_that_lacks_write().has_value());
     cluster.acknowledge(cluster.write(), {kTerm, 2});
     CHECK(cluster.fails(invariant::kOnEveryHolder));
+    CHECK((cluster.invariants.range_that_lacks_write() == kRange));
   }
   SECTION("when a holder says that it has been rebuilt") {
     cluster.servers[1].ranges[0].is_complete = false;

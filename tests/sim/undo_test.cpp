@@ -8,6 +8,19 @@
 namespace mendfs::sim::undo_test {
 namespace {
 
+TEST_CASE("a missing version is excused only if the trash has ten, and the oldest is kept", "[undo]") {
+  constexpr InodeNumber kOldest = 101;
+  std::vector<protocol::TrashEntry> versions(10);
+  for (std::size_t i = 0; i < versions.size(); ++i) {
+    versions[i].id = versions.size() - i;
+    versions[i].inode = kOldest + versions[i].id - 1;
+  }
+  CHECK(is_oldest_of_full_list(kOldest, versions));
+  CHECK_FALSE(is_oldest_of_full_list(kOldest + 1, versions));
+  versions.front().reason = protocol::TrashReason::Snapshot;
+  CHECK_FALSE(is_oldest_of_full_list(kOldest, versions));
+}
+
 TEST_CASE_METHOD(Lab, "a file is restored long after mounts would have let go of it, and expires later", "[undo]") {
   keep_for(40s);
   const InodeNumber inode = file("/lab/f", "bytes");

@@ -285,6 +285,7 @@ void Invariants::check_copy(Slot slot, Range range, InodeNumber inode, const Blo
           held->cuts.cuts.limit_for(committed.cut) <= block->first * std::uint64_t{share.layout.block_size};
       if (is_cut_off || std::tie(piece.cut, piece.version) >= std::tie(committed.cut, committed.version)) continue;
       if (is_deleted(inode, blocks)) return;
+      if (violation_.empty()) range_that_lacks_write_ = range;
       fail(invariant::kOnEveryHolder,
            fmt::format("block {} of file {} was acknowledged in version {} (cut {}), data{} has {} (cut {})",
                        block->first, inode, text(committed.version), committed.cut, slot, text(piece.version),

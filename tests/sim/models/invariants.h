@@ -105,6 +105,8 @@ class Invariants {
 
   /// The first one: its sentence and the values. Empty: none.
   const std::string& violation() const { return violation_; }
+  /// The placement group of that write, if the first one is kOnEveryHolder.
+  std::optional<Range> range_that_lacks_write() const { return range_that_lacks_write_; }
 
   /// After each step in a dataserver.
   void see(const ServerView& now);
@@ -201,6 +203,7 @@ class Invariants {
 
   Look look_;
   std::string violation_;
+  std::optional<Range> range_that_lacks_write_;
   std::map<Slot, Server> servers_;
   std::map<std::pair<Slot, std::uint64_t>, std::pair<Uuid, Generation>> terms_;  // whose they are
   std::set<std::uint64_t> known_terms_;                                          // these, and the numbers of lists

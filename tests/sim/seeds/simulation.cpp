@@ -387,11 +387,12 @@ class Run {
   /// if the bits flip before the drain begins. The run ends there.
   bool have_both_copies_failed() {
     if (!faults_.has_flipped() || journal_.failure.find(invariant::kOnEveryHolder) == std::string::npos) return false;
+    const std::optional<Range> range = watch_.range_that_lacks_write();
     Ranges declared_lost;
     for (Slot slot = 0; slot < cluster_.slot_count(); ++slot)
       if (store::BlockStore* store = cluster_.store(slot))
         for (const protocol::LostRange& lost : store->superblock().lost)
-          if (!journal_.wiped.contains(lost.range)) declared_lost.insert(lost.range);
+          if (lost.range == range && !journal_.wiped.contains(lost.range)) declared_lost.insert(lost.range);
     return journal_.was_good_copy_away(declared_lost, world_.now());
   }
 

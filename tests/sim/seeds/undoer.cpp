@@ -42,6 +42,12 @@ Task<Result<void>> set_patiently(client::Filesystem& filesystem, protocol::Folde
 
 }  // namespace
 
+bool is_oldest_of_full_list(InodeNumber inode, std::vector<protocol::TrashEntry> versions) {
+  std::erase_if(versions, [](const auto& version) { return version.reason == protocol::TrashReason::Snapshot; });
+  return versions.size() == kVersionsOfAName &&
+         std::ranges::min_element(versions, {}, &protocol::TrashEntry::id)->inode == inode;
+}
+
 Task<Result<void>> Undoer::make_all(client::Filesystem& filesystem) {
   const std::string tree = kUndoneTree;
   MENDFS_CO_TRY_VOID(co_await make_path(filesystem, "/undo", S_IFDIR | 0755));
@@ -176,10 +182,9 @@ Task<Result<std::string>> Undoer::compare_versions(client::Filesystem& filesyste
   }
   if (left.empty() || journal_.excuse(may_be_gone, "a file has left the trash for want of space"))
     co_return std::string();
-  // undo.md: "A name keeps 10 versions: the oldest, and the 9 newest." Each clone from a snapshot adds one.
-  const auto in_snapshots =
-      std::ranges::count(older.entries, protocol::TrashReason::Snapshot, &protocol::TrashEntry::reason);
-  const bool is_crowded_out = older.entries.size() - in_snapshots == kVersionsOfAName && left.size() < versions_.size();
+  // Each clone from a snapshot adds a version.
+  const auto kept = std::ranges::find_if(versions_, [&](const auto& version) { return !left.contains(version.first); });
+  const bool is_crowded_out = kept != versions_.end() && is_oldest_of_full_list(kept->first, older.entries);
   if (journal_.excuse(is_crowded_out, "a version has made way for nine newer ones")) co_return std::string();
   co_return std::string("a version is gone");
 }
