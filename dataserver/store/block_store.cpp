@@ -84,6 +84,11 @@ Result<void> add_deletions(StoreParts& parts, std::span<const protocol::CutRecor
   return refused;
 }
 
+/// Records that have waited would take new room before the housekeeper sees it, and deleting would still free nothing.
+void refill_spare(StoreParts& parts) {
+  if (parts.space.is_spare_used_up() && parts.check_not_lent()) parts.space.keep_spare();
+}
+
 }  // namespace
 
 class BlockStore::Impl {
@@ -195,8 +200,7 @@ Result<Position> BlockStore::append(std::span<const Run> runs, SpaceUse use) {
 Result<Position> BlockStore::add_cuts(std::span<const protocol::CutRecord> records, bool frees_space) {
   StoreParts& parts = impl_->parts;
   MENDFS_TRY_VOID(parts.usable());
-  // Cuts that have waited would take new room before the housekeeper sees it, and deleting would still free nothing.
-  if (parts.space.spare().size() < parts.space.least_spare() && parts.check_not_lent()) parts.space.keep_spare();
+  refill_spare(parts);
   Result<void> added = add_records(parts, records);
   if (added.code() == ErrorCode::NoSpace) {
     // The disk may have been filled since it was last asked.
@@ -218,6 +222,7 @@ Result<std::uint64_t> BlockStore::add_dead(const NumberPage& numbers) {
   const std::uint64_t news = all.count() - known->numbers.count();
   if (news == 0) return news;
   MENDFS_TRY_VOID(parts.check_not_lent());
+  refill_spare(parts);
   MENDFS_TRY_VOID(parts.write_dead(std::move(all)));
   return news;
 }

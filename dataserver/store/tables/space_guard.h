@@ -61,6 +61,8 @@ class SpaceGuard {
   std::uint64_t left_by_deletions() const { return is_spare_short_ ? left_by_deletions_ : spare_.size(); }
   /// Cuts and deletions always leave so much, for the superblock and the index.
   std::uint64_t least_spare() const { return wanted_spare() / 4; }
+  /// Whether some deletions find nothing to borrow. Never on a disk that can have no spare file.
+  bool is_spare_used_up() const { return spare_.is_possible() && spare_.size() < 2 * least_spare(); }
   SpareFile& spare() { return spare_; }
 
   // What stays free after writes of clients, after copies, and after compaction.

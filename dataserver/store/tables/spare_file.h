@@ -14,13 +14,15 @@ class SpareFile {
   explicit SpareFile(Disk& disk);
 
   std::uint64_t size() const { return size_; }
+  /// False once the disk has said that it cannot set space aside.
+  bool is_possible() const { return is_possible_; }
   /// The file grows by no more than the disk has free.
   void resize(std::uint64_t size);
 
  private:
   Disk& disk_;
   std::uint64_t size_ = 0;
-  bool is_possible_ = true;  // the disk can set space aside
+  bool is_possible_ = true;
 };
 
 }  // namespace mendfs::store

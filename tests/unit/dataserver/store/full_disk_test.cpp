@@ -215,16 +215,44 @@ TEST_CASE("new room goes to a used-up spare file before the cuts that have waite
   fixture.open();
   sim::SimDisk& disk = fixture.process.disk();
   fixture.append({.inode = 8, .first = 0, .count = 20, .version = {1, 1}});
-  disk.set_capacity(disk.capacity() - disk.space()->free_bytes);
-  fixture.world.run_for(2s);
-  REQUIRE(disk.content("spare").value_or("").empty());
+  const auto is_deleted = [&](InodeNumber inode) {
+    const std::vector<protocol::CutRecord> records{{inode, CutList(), true}};
+    return fixture.store->add_cuts(records, true).ok();
+  };
+  InodeNumber deleted = 200'000;
+  SECTION("it was never made") {
+    disk.set_capacity(disk.capacity() - disk.space()->free_bytes);
+    fixture.world.run_for(2s);
+    REQUIRE(disk.content("spare").value_or("").empty());
+  }
+  SECTION("deletions have taken all that they may") {
+    fixture.sync();
+    fixture.world.run_for(2s);
+    disk.set_capacity(disk.capacity() - disk.space()->free_bytes);
+    while (is_deleted(++deleted)) REQUIRE(deleted < 300'000);
+    REQUIRE_FALSE(disk.content("spare").value_or("").empty());
+  }
 
   disk.set_capacity(disk.capacity() + fixture.options.reserve_size / 2);
   protocol::CutRecord record{.inode = 100, .cuts = {}};
   record.cuts.add({1, kEndless});
   while (fixture.store->add_cuts(record)) REQUIRE(++record.inode < 100'000);
-  for (InodeNumber inode = 200'000; fixture.store->add_cuts({inode, CutList(), true});) REQUIRE(++inode < 300'000);
-  CHECK(fixture.store->add_cuts({8, CutList(), true}));
+  while (fixture.store->add_cuts({++deleted, CutList(), true})) REQUIRE(deleted < 300'000);
+  CHECK(is_deleted(8));
+}
+
+TEST_CASE("cuts do not try again and again to fill a spare file that the disk cannot have", "[store]") {
+  StoreFixture fixture;
+  sim::SimDisk& disk = fixture.process.disk();
+  disk.set_fault([](sim::DiskOperation operation, const std::string&) -> std::optional<Error> {
+    if (operation != sim::DiskOperation::Preallocate) return std::nullopt;
+    return Error{ErrorCode::NotSupported, "this disk sets no space aside"};
+  });
+  const SegmentTable segments;
+  SpaceGuard guard(disk, segments, "data0", {.usual = 8u << 20, .max = 8u << 20});
+  REQUIRE(guard.is_spare_used_up());
+  guard.spare().resize(2u << 20);
+  CHECK_FALSE(guard.is_spare_used_up());
 }
 
 TEST_CASE("segments that are half dead are compacted on a disk without a free byte", "[store]") {
