@@ -238,6 +238,7 @@ TEST_CASE("new room goes to a used-up spare file before the cuts that have waite
   record.cuts.add({1, kEndless});
   while (fixture.store->add_cuts(record)) REQUIRE(++record.inode < 100'000);
   while (fixture.store->add_cuts({++deleted, CutList(), true})) REQUIRE(deleted < 300'000);
+  disk.set_capacity(disk.capacity() - disk.space()->free_bytes);
   CHECK(is_deleted(8));
 }
 
