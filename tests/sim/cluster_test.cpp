@@ -187,6 +187,18 @@ TEST_CASE("restores from a snapshot under a wrong clock crowd the second oldest 
   CHECK(outcome.excused.contains("a version has made way for nine newer ones"));
 }
 
+TEST_CASE("a rescue copy may lack the last fence when a new dataserver joins") {
+  const Outcome outcome = simulate(539472771000577);
+  CHECK(outcome.failure == "");
+  CHECK(outcome.met.has(Ingredient::Rescue));
+}
+
+TEST_CASE("all disks fill up between the last look at the rescue copies and the loss") {
+  const Outcome outcome = simulate(539472771000661);
+  CHECK(outcome.failure == "");
+  CHECK(outcome.excused.contains("no disk has room for a rescue copy"));
+}
+
 TEST_CASE("a seed ends where a drain and damage have taken both copies") {
   const Outcome outcome = simulate(622484185002000);
   CHECK(outcome.failure == "");

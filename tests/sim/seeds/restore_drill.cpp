@@ -392,6 +392,16 @@ Task<void> RestoreDrill::write_until_loss(SimProcess& machine, std::optional<std
   const Time loss = world_.now() + 3s;
   co_await filesystem->unmount(loss);
   co_await sleep_until(env_.loop, loss);
+  if (!shape_.is_full) co_return;
+  // backup.md: "That is not promised while all disks are full". They may have filled up since the drill began.
+  for (const Address& asked : cluster_.meta_addresses()) {
+    std::vector<rpc::Value> nothing;
+    const auto status = rpc::from_answer<answers::ClusterStatus>(
+        co_await rpc::call(machine.env().network, asked, "ring.status", std::move(nothing), loss + 1s));
+    if (!status.ok() || !status->rescue || !status->rescue->dataservers.empty()) continue;
+    const bool lacks_room = status->rescue->trouble.value_or("").ends_with("its disk has too little space");
+    if (journal_.excuse(lacks_room, "no disk has room for a rescue copy")) promised->reset();
+  }
 }
 
 std::set<InodeNumber> RestoreDrill::rescue_amid(FaultPlan& faults) {
