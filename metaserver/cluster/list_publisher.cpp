@@ -29,12 +29,27 @@ Result<protocol::RingInfo> ListPublisher::info(std::optional<std::uint64_t> list
                           .generation = ring->slots[slot].generation,
                           .reachable = leading_.map.watch()->view(slot).reachable});
   }
-  const std::uint64_t newest = newest_published(*ring);
-  info.lists = lists_known ? ring->lists->above(*lists_known) : ring->lists->all();
-  if (lists_known) std::erase_if(info.lists, [newest](const HolderList& list) { return list.number > newest; });
+  const std::uint64_t published = newest_published(*ring);
+  info.lists = lists_known ? news_since(*ring->lists, *lists_known, published) : ring->lists->all();
   for (const HolderList& list : info.lists) newest_told_ = std::max(newest_told_, list.number);
   MENDFS_ASSERT(newest_told_ <= ring->lists->newest());  // or dataservers would refuse all mounts
   return info;
+}
+
+std::vector<HolderList> ListPublisher::news_since(const HolderTable& lists, std::uint64_t lists_known,
+                                                  std::uint64_t published) const {
+  if (may_be_lost(lists, lists_known)) return published >= lists.newest() ? lists.all() : std::vector<HolderList>();
+  std::vector<HolderList> news = lists.above(lists_known);
+  std::erase_if(news, [published](const HolderList& list) { return list.number > published; });
+  return news;
+}
+
+/// A restore gets the newer lists back from the dataservers, but not those that only mounts have heard.
+bool ListPublisher::may_be_lost(const HolderTable& lists, std::uint64_t number) const {
+  if (number == 0 || number == lists.newest() || number >> kEpochShift >= leading_.incarnation.epoch) return false;
+  // Until old metadata is accepted, the mount knows better.
+  if (number > lists.newest()) return !leading_.read_only.is_on();
+  return std::ranges::count(lists.all(), number, &HolderList::number) == 0;
 }
 
 /// The digest must cover every field of SlotInfo, or mounts would miss a change.

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <vector>
 
 #include "env/task.h"
 #include "metaserver/cluster/leading.h"
@@ -19,6 +20,7 @@ class ListPublisher {
   Result<void> start();
   /// Answers a mount that knows the lists of holders up to `lists_known`. A new mount passes nothing. With the
   /// RingInfo::digest that it has heard last, it is told of the dataservers only if something about them has changed.
+  /// It is told all lists if its newest one is of an earlier leader, and this metadata does not have it.
   Result<protocol::RingInfo> info(std::optional<std::uint64_t> lists_known = {}, std::uint64_t digest = 0);
   /// Returns the number of the newest list that a mount may know, from this metaserver or an earlier one.
   std::uint64_t newest_told() const { return newest_told_; }
@@ -27,6 +29,9 @@ class ListPublisher {
   Task<void> until_published(std::uint64_t lists_known);
 
  private:
+  std::vector<HolderList> news_since(const HolderTable& lists, std::uint64_t lists_known,
+                                     std::uint64_t published) const;
+  bool may_be_lost(const HolderTable& lists, std::uint64_t number) const;
   std::uint64_t digest_of_slots(const RingState& ring);
   std::uint64_t newest_published(const RingState& ring);
 

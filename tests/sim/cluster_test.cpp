@@ -193,6 +193,12 @@ TEST_CASE("a rescue copy may lack the last fence when a new dataserver joins") {
   CHECK(outcome.met.has(Ingredient::Rescue));
 }
 
+TEST_CASE("a mount writes on although the restore has lost replica sets that it knows") {
+  const Outcome outcome = simulate(539472771002420);
+  CHECK(outcome.failure == "");
+  CHECK(outcome.met.has(Ingredient::RescueAmidFaults));
+}
+
 TEST_CASE("all disks fill up between the last look at the rescue copies and the loss") {
   const Outcome outcome = simulate(539472771000661);
   CHECK(outcome.failure == "");

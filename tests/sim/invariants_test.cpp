@@ -244,6 +244,18 @@ TEST_CASE("a dataserver that takes writes without an enforced fence is noticed",
   CHECK(cluster.fails(invariant::kFencedWritesNothing));
 }
 
+TEST_CASE("after a restore a dataserver may lack only the fences that were lost", "[invariants]") {
+  Cluster cluster;
+  cluster.servers[0].fence = 3;
+  cluster.step(0);
+  cluster.invariants.see_enforced(3);
+  cluster.invariants.forget_fences(2);
+  cluster.servers[1].fence = GENERATE(1u, 2u);
+  cluster.servers[1].takes_writes = true;
+  cluster.step(1);
+  CHECK(cluster.servers[1].fence == 2 ? cluster.is_well() : cluster.fails(invariant::kFencedWritesNothing));
+}
+
 TEST_CASE("a watermark above what is synced is noticed", "[invariants]") {
   Cluster cluster;
   ServerView& server = cluster.servers[0];

@@ -18,6 +18,7 @@
 #include "tests/sim/cluster/by_path.h"
 #include "tests/sim/cluster/client_program.h"
 #include "tests/sim/cluster/operator.h"
+#include "tests/sim/seeds/restore_drill.h"
 
 namespace mendfs::sim::rescue_test {
 
@@ -181,6 +182,27 @@ TEST_CASE_METHOD(Lab, "a fence that a dataserver has missed counts as enforced o
   start_anew();
   CHECK(world.run_until(is_enforced, 60s));
   CHECK(knows_fence(1));
+}
+
+TEST_CASE("a mount that stays forgets the replica sets that only it has heard of", "[rescue]") {
+  Lab lab(Seats(4));
+  const std::uint64_t heard = lab.cluster.lists().newest();
+  const auto is_mount_ahead = [&] { return lab.filesystem->lists()->newest() > heard; };
+  REQUIRE(lab.ask("ring.drain_server", {rpc::Value(3)}).ok());
+  for (Slot slot = 0; slot < 4; ++slot) lab.cluster.data(slot).kill();
+  REQUIRE(lab.world.run_until(is_mount_ahead, 10s));
+  const std::unique_ptr<client::Filesystem> staying = std::move(lab.filesystem);
+  const std::uint64_t lost = staying->lists()->newest();
+  lab.lose_metadata();
+  lab.cluster.start_all();
+  REQUIRE(lab.begin_rescue().ok());
+  lab.start_anew();
+  REQUIRE(lab.cluster.lists().above(heard).empty());
+
+  REQUIRE(lab.world.run_until([&] { return staying->lists()->newest() != lost; }, 10s));
+  for (const auto& [range, list] : lab.filesystem->lists()->lists()) CHECK(*staying->lists()->find(range) == list);
+  CHECK(run(lab.world, make_path(*staying, "/after", S_IFREG | 0644, "/after")).ok());
+  CHECK(lab.has("/after"));
 }
 
 TEST_CASE("a new leader continues the rescue copies", "[rescue]") {
@@ -656,9 +678,11 @@ TEST_CASE("a full disk passes its rescue copy on, and the verdict says when none
   const std::vector<Slot> chosen = lab.status().rescue->dataservers;
   CHECK(chosen.size() == 3);
   CHECK(std::ranges::count(chosen, first) == 0);
+  CHECK_FALSE(lacks_room_for_rescue_copy(lab.status()));
   for (const Slot slot : chosen) fill(slot);
   lab.world.run_for(10min);
   CHECK_THAT(warning(), Contains("too little space"));
+  CHECK(lacks_room_for_rescue_copy(lab.status()));
   for (Slot slot = 0; slot < 4; ++slot) lab.cluster.data(slot).disk().set_capacity(seat.disk_size);
   lab.world.run_for(10s);
   CHECK(warning().empty());

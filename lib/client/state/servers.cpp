@@ -69,10 +69,14 @@ void Servers::update(const std::vector<protocol::SlotInfo>& slots) {
 }
 
 /// Who has left some list.
-std::set<Slot> Servers::learn(const std::vector<HolderList>& newer) {
+std::set<Slot> Servers::learn(const std::vector<HolderList>& told) {
+  // The metaserver repeats lists only if it tells all. A restore may have lost some that are known here, and no
+  // dataserver serves a mount that names those.
+  const bool is_all =
+      std::ranges::any_of(told, [&](const HolderList& list) { return list.number <= lists_->newest(); });
+  auto lists = is_all ? std::make_shared<HolderTable>() : std::make_shared<HolderTable>(*lists_);
   std::set<Slot> left;
-  auto lists = std::make_shared<HolderTable>(*lists_);
-  for (const HolderList& list : newer) {
+  for (const HolderList& list : told) {
     const bool is_known = std::all_of(list.holders.begin(), list.holders.end(),
                                       [this](const Holder& holder) { return holder.slot < count(); });
     if (!is_known || !lists->update(list)) continue;
@@ -82,6 +86,11 @@ std::set<Slot> Servers::learn(const std::vector<HolderList>& newer) {
       const Holder* now = list.find(holder.slot);
       if (now == nullptr || now->since > before->number) left.insert(holder.slot);
     }
+  }
+  // A range that was known stays so, as requests under way count on it. Any list of the metaserver replaces this one.
+  for (HolderList list : is_all ? lists_->all() : std::vector<HolderList>()) {
+    list.number = 0;
+    lists->update(std::move(list));
   }
   lists_ = std::move(lists);
   return left;

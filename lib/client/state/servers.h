@@ -102,7 +102,7 @@ class Servers {
   void add(Address address);
   void update(const std::vector<protocol::SlotInfo>& slots);
   Task<void> watch(Slot slot);
-  std::set<Slot> learn(const std::vector<HolderList>& newer);
+  std::set<Slot> learn(const std::vector<HolderList>& told);
 
   Loop& loop_;
   Network& network_;

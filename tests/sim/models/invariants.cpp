@@ -88,9 +88,10 @@ void Invariants::check_refusals(const Server& server) {
 }
 
 void Invariants::check_fence(const ServerView& now) {
-  if (now.takes_writes && now.fence < enforced_ && enforced_ > forgotten_)
+  const std::uint64_t needed = enforced_ > forgotten_ ? enforced_ : std::min(enforced_, kept_);
+  if (now.takes_writes && now.fence < needed)
     fail(invariant::kFencedWritesNothing,
-         fmt::format("fence {} is enforced, data{} takes writes and knows {}", enforced_, now.slot, now.fence));
+         fmt::format("fence {} is enforced, data{} takes writes and knows {}", needed, now.slot, now.fence));
 }
 
 void Invariants::check_watermarks(Server& server, const ServerView& before) {

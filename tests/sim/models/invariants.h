@@ -112,8 +112,11 @@ class Invariants {
   void see(const ServerView& now);
   /// The metaserver counts all fences up to this one as enforced.
   void see_enforced(std::uint64_t fence) { enforced_ = std::max(enforced_, fence); }
-  /// The metadata has gone back. It tells new stores nothing of the sessions that it does not know as fenced.
-  void forget_fences() { forgotten_ = newest_fence_; }
+  /// The metadata has gone back, and has the fences up to `kept`. It tells new stores nothing of the later ones.
+  void forget_fences(std::uint64_t kept) {
+    kept_ = kept;
+    forgotten_ = newest_fence_;
+  }
   std::uint64_t enforced() const { return enforced_; }
   /// The greatest that any dataserver was told.
   std::uint64_t newest_fence() const { return newest_fence_; }
@@ -215,7 +218,8 @@ class Invariants {
   std::map<Range, std::map<std::uint64_t, HolderList>> all_lists_;  // by their numbers
   std::uint64_t newest_fence_ = 0;
   std::uint64_t enforced_ = 0;
-  std::uint64_t forgotten_ = 0;
+  std::uint64_t kept_ = 0;
+  std::uint64_t forgotten_ = 0;  // the fences above kept_, up to this one
 };
 
 }  // namespace mendfs::sim

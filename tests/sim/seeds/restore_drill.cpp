@@ -37,6 +37,11 @@ bool has_strays_in(const KvStore& checkpoint, InodeNumber inode) {
 
 }  // namespace
 
+bool lacks_room_for_rescue_copy(const answers::ClusterStatus& status) {
+  return status.rescue && status.rescue->dataservers.empty() &&
+         status.rescue->trouble.value_or("").ends_with("its disk has too little space");
+}
+
 RestoreDrill::RestoreDrill(const Shape& shape, Cluster& cluster, Journal& journal, std::uint64_t seed)
     : shape_(shape),
       cluster_(cluster),
@@ -375,8 +380,7 @@ bool RestoreDrill::rescue() {
   std::optional<std::string> promised;
   if (!finish(write_until_loss(cluster_.new_client(), &promised), "nothing can be written before the loss"))
     return false;
-  wipe_all_but_old_checkpoint();
-  return fetch_rescue_copy() && start_anew() &&
+  return restore_rescue_copy() &&
          finish(check_rescued(cluster_.new_client(), promised), "the rescued metadata cannot be used");
 }
 
@@ -398,8 +402,7 @@ Task<void> RestoreDrill::write_until_loss(SimProcess& machine, std::optional<std
     std::vector<rpc::Value> nothing;
     const auto status = rpc::from_answer<answers::ClusterStatus>(
         co_await rpc::call(machine.env().network, asked, "ring.status", std::move(nothing), loss + 1s));
-    if (!status.ok() || !status->rescue || !status->rescue->dataservers.empty()) continue;
-    const bool lacks_room = status->rescue->trouble.value_or("").ends_with("its disk has too little space");
+    const bool lacks_room = status.ok() && lacks_room_for_rescue_copy(*status);
     if (journal_.excuse(lacks_room, "no disk has room for a rescue copy")) promised->reset();
   }
 }
@@ -419,12 +422,24 @@ std::set<InodeNumber> RestoreDrill::rescue_amid(FaultPlan& faults) {
   // backup.md: "To restore, start all dataservers". No time passes until the loss.
   faults.heal();
   env_.log.debug("all metaservers lose their disks");
-  wipe_all_but_old_checkpoint();
-  const bool is_restored = fetch_rescue_copy() && start_anew() &&
-                           finish(files.check(), "the rescued metadata cannot be used") && ask("checkpoint.accept");
+  const bool is_restored =
+      restore_rescue_copy() && finish(files.check(), "the rescued metadata cannot be used") && ask("checkpoint.accept");
   if (is_restored) (void)regroup();
   journal_.troubled_until = world_.now() + kFaultFeltFor;
   return files.nameless();
+}
+
+bool RestoreDrill::restore_rescue_copy() {
+  wipe_all_but_old_checkpoint();
+  if (!fetch_rescue_copy() || !start_anew()) return false;
+  rescued_fence_ = 0;
+  for (const auto& [name, store] : cluster_.meta().kv().copy()) {
+    if (name.starts_with(metaserver::kCheckpointsName)) continue;
+    const auto after = store.durable.upper_bound(metaserver::keys::fence(UINT64_MAX));
+    if (after == store.durable.begin() || std::prev(after)->first < metaserver::keys::fence(0)) continue;
+    rescued_fence_ = std::max(rescued_fence_, metaserver::keys::big_endian_at(std::prev(after)->first, 1));
+  }
+  return true;
 }
 
 bool RestoreDrill::fetch_rescue_copy() {

@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "answers/cluster_status.h"
 #include "tests/sim/cluster/cluster.h"
 #include "tests/sim/models/journal.h"
 #include "tests/sim/seeds/branch_watch.h"
@@ -19,6 +20,9 @@
 #include "tests/sim/seeds/shape.h"
 
 namespace mendfs::sim {
+
+/// Whether the status names no rescue copy, for want of space.
+bool lacks_room_for_rescue_copy(const answers::ClusterStatus& status);
 
 class RestoreDrill {
  public:
@@ -38,6 +42,8 @@ class RestoreDrill {
   bool go_back_for_good();
   /// Those that have really happened.
   const Ingredients& met() const { return met_; }
+  /// The greatest fence that the metadata had after the last restore from the dataservers.
+  std::uint64_t rescued_fence() const { return rescued_fence_; }
   /// The data numbers that migrations have read or written under the old checkpoint.
   const std::set<InodeNumber>& migrated_in_between() const { return migrated_in_between_; }
   /// The layers that were written under the old checkpoint, in files that only a snapshot has after the way back.
@@ -59,6 +65,7 @@ class RestoreDrill {
   bool rescue();
   bool has_rescue_copy();
   bool fetch_rescue_copy();
+  bool restore_rescue_copy();
   bool regroup();
   /// Answers the checkpoint from before.
   std::optional<std::string> restore(const std::string& checkpoint);
@@ -87,6 +94,7 @@ class RestoreDrill {
   std::string old_;  // the name of a checkpoint; empty: none was made
   Ingredients met_;
   bool has_accepted_ = false;
+  std::uint64_t rescued_fence_ = 0;
   std::set<InodeNumber> migrated_in_between_;
   std::map<InodeNumber, InodeNumber> written_tops_;  // by file
   std::set<InodeNumber> tops_of_deleted_;

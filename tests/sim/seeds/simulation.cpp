@@ -268,8 +268,9 @@ class Run {
     if (snapshotter_) snapshotter_->check_names();
     if (!becomes_whole()) return;
     drill_.perform();
-    // Decision 39: in a rescue copy, "sessions, locks and atimes wait for a real change".
-    if (drill_.met().has(Ingredient::WayBack) || drill_.met().has(Ingredient::Rescue)) watch_.forget_fences();
+    // Decision 39: a rescue copy may lack the last fences, "and a new store hears nothing of them".
+    if (drill_.met().has(Ingredient::Rescue)) watch_.forget_fences(drill_.rescued_fence());
+    if (drill_.met().has(Ingredient::WayBack)) watch_.forget_fences(0);
     // backup.md: a file that was migrated in between "keeps its new copies and blocks".
     if (has_migrated_in_between()) faults_.set_redundancy_again();
     do {
@@ -280,7 +281,7 @@ class Run {
     const Time before_rescue = world_.now();
     // backup.md, of a file that was made since: "A census puts its data into the trash, as an orphan".
     lost_.merge(drill_.rescue_amid(faults_));
-    if (drill_.met().has(Ingredient::RescueAmidFaults)) watch_.forget_fences();
+    if (drill_.met().has(Ingredient::RescueAmidFaults)) watch_.forget_fences(drill_.rescued_fence());
     // undo.md: "Files that left early since then stay gone, without the note and the event."
     if (undoer_ && drill_.met().has(Ingredient::RescueAmidFaults) && journal_.short_disk_at >= before_rescue)
       undoer_->doubt_early_expiries();
@@ -309,7 +310,7 @@ class Run {
     }
     lose_a_host();
     if (!journal_.failure.empty()) return;
-    watch_.forget_fences();
+    watch_.forget_fences(0);
     lose_all_copies();
     if (!journal_.failure.empty() || drill_.go_back_for_good() || journal_.clones == 0) return;
     cluster_.start_all();
