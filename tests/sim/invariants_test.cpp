@@ -253,7 +253,7 @@ TEST_CASE("after a restore a dataserver may lack only the fences that were lost"
   cluster.servers[1].fence = GENERATE(1u, 2u);
   cluster.servers[1].takes_writes = true;
   cluster.step(1);
-  CHECK(cluster.servers[1].fence == 2 ? cluster.is_well() : cluster.fails(invariant::kFencedWritesNothing));
+  CHECK((cluster.servers[1].fence == 2 ? cluster.is_well() : cluster.fails(invariant::kFencedWritesNothing)));
 }
 
 TEST_CASE("a watermark above what is synced is noticed", "[invariants]") {
