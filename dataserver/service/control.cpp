@@ -224,6 +224,7 @@ Task<Result<void>> Control::handle_heartbeat(protocol::HeartbeatRequest request)
   if (!is_goodbye) MENDFS_CO_TRY_VOID(check_leader(superblock, request.start));
   unsaved_ |= record_leader(superblock, request);
   heard_ = now;
+  parts_.replica.node().restore_epoch = request.restore_epoch;
   // Judged by the term that the store has come with, before it is given a new one.
   MENDFS_CO_TRY_VOID(co_await parts_.rebuild.handle_heartbeat(request));
   const bool had_left = has_left(superblock);

@@ -202,6 +202,8 @@ Result<protocol::HeartbeatRequest> Heartbeats::make_heartbeat(Slot slot) {
     facts.fences.erase(facts.fences.begin(), facts.fences.end() - kFencesPerCall);
   protocol::HeartbeatRequest request = leading_.map.watch()->heartbeat(slot, *ring, std::move(facts));
   request.reprieve_index = leading_.submitter.last_reprieve();
+  MENDFS_TRY(const RestoreRecord restore, leading_.names.last_restore());
+  request.restore_epoch = restore.epoch;
   return request;
 }
 

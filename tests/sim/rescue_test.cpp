@@ -9,9 +9,11 @@
 #include <memory>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "answers/cluster_status.h"
+#include "client/base/prepared_write.h"
 #include "protocol/control/control_call.h"
 #include "protocol/control/rescue.h"
 #include "rpc/answer.h"
@@ -203,6 +205,56 @@ TEST_CASE("a mount that stays forgets the replica sets that only it has heard of
   for (const auto& [range, list] : lab.filesystem->lists()->lists()) CHECK(*staying->lists()->find(range) == list);
   CHECK(run(lab.world, make_path(*staying, "/after", S_IFREG | 0644, "/after")).ok());
   CHECK(lab.has("/after"));
+}
+
+Task<void> write_and_sync(client::Filesystem* filesystem, client::HandleId handle, std::string text, bool* is_synced) {
+  auto prepared = client::prepare_write(0, Buffer::copy_of(bytes_of(text)), client::block_size_of(handle));
+  const auto written = co_await filesystem->write(handle, std::move(prepared));
+  const Result<void> synced = co_await filesystem->fsync(handle, false);
+  *is_synced = written.ok() && synced.ok();
+}
+
+TEST_CASE_METHOD(Lab, "a write that waits through a rescue goes to no layer or cut that was lost", "[rescue]") {
+  SimProcess& machine = cluster.new_client();
+  const auto staying = run(world, mount_patiently(machine.env(), cluster.mount_options(machine)));
+  client::OpenFlags flags;
+  flags.write = true;
+  const InodeNumber inode = run(world, find_path(*staying, "/first"))->inode;
+  const client::HandleId handle = run(world, staying->open_found(inode, flags))->handle;
+  bool is_synced = false;
+  run(world, write_and_sync(staying.get(), handle, "/older", &is_synced));
+  REQUIRE(std::exchange(is_synced, false));
+  world.run_for(kPromised);
+  for (Slot slot = 0; slot < 3; ++slot) {
+    cluster.data(slot).kill();
+    world.network().block_both_ways(machine.id(), cluster.data(slot).id());
+  }
+  SECTION("a snapshot") {
+    REQUIRE(run(world, filesystem->ask_folder(folder_request(folder_op::CreateSnapshot{"s"}))).ok());
+  }
+  SECTION("a truncate") {
+    protocol::SetAttributesRequest cut;
+    cut.inode = inode;
+    cut.size = 1;
+    REQUIRE(run(world, staying->set_attributes(cut)).ok());
+  }
+  world.run_for(1s);
+  Scope writing;
+  writing.spawn(write_and_sync(staying.get(), handle, "/first", &is_synced));
+  world.run_for(1s);
+
+  lose_metadata();
+  world.network().block_both_ways(machine.id(), cluster.meta().id());
+  cluster.start_all();
+  REQUIRE(begin_rescue().ok());
+  start_anew();
+  // The dataservers hear from the mount before it hears of the restore.
+  world.network().heal_all();
+  world.network().block_both_ways(machine.id(), cluster.meta().id());
+  world.run_for(3s);
+  world.network().heal_all();
+  REQUIRE(world.run_until([&] { return is_synced; }, 60s));
+  CHECK(has("/first"));
 }
 
 TEST_CASE("a new leader continues the rescue copies", "[rescue]") {

@@ -38,6 +38,7 @@ class Node {
   /// Notified when completeness changes, or anything else that decides whether writes can be taken.
   Signal changed;
   std::uint64_t blocks_mended = 0;  // since the start
+  std::uint64_t restore_epoch = 0;  // of the last heartbeat. No client is served before the first one
 
   MetadataGuard& metadata_guard() { return metadata_guard_; }
 
@@ -111,9 +112,10 @@ class Node {
   /// Records cuts that the request knows and this server does not. Stale when it is the other way round, or the file's
   /// bytes have another number now; StaleHandle when the file is deleted. At once, so nothing changes between it and
   /// what follows.
-  /// The same holds for each layer below it, and one that is deleted is Stale.
+  /// The same holds for each layer below it, and one that is deleted is Stale. So are cuts from before a restore.
   Result<void> admit_cuts(const protocol::FileRef& file);
-  /// The same before a write. It also records where the file is (protocol::CutRecord::newest).
+  /// The same before a write. It also records where the file is (protocol::CutRecord::newest). Any layers from before
+  /// a restore are Stale.
   Result<void> admit_write(const protocol::FileRef& file);
   /// Little but the store's reserve is left.
   bool is_full() { return store.is_nearly_full(); }
@@ -131,6 +133,7 @@ class Node {
  private:
   void follow_address(Slot peer, protocol::Channel& channel);
   protocol::HelloRequest make_hello(Slot peer) const;
+  Result<void> check_after_restore(const protocol::FileRef& file) const;
   Result<void> record(std::span<const protocol::CutRecord> news);
 
   std::function<void(Error)> stop_;

@@ -72,6 +72,12 @@ void OpenFile::learn(const protocol::Attributes& newer, std::uint64_t epoch) {
   attributes_ = newer;
 }
 
+protocol::FileRef OpenFile::ref() const {
+  protocol::FileRef file = protocol::ref_of(attributes_);
+  file.epoch = epoch_;
+  return file;
+}
+
 protocol::Attributes OpenFile::view() const {
   protocol::Attributes seen = attributes_;
   seen.size = size();

@@ -69,7 +69,7 @@ class OpenFile {
   /// How its bytes are spread. They may be moved whenever this mount has no write mark on the file.
   const Layout& layout() const { return attributes_.layout; }
   /// For a request. Servers::call() adds which lists of holders are known.
-  protocol::FileRef ref() const { return protocol::ref_of(attributes_); }
+  protocol::FileRef ref() const;
 
   /// As this mount sees it.
   std::uint64_t size() const { return std::max(attributes_.size, writes_.end()); }

@@ -129,8 +129,9 @@ Task<Result<protocol::WriteReply>> Sender::send(Delivery* delivery, std::shared_
         if (!refreshed) co_return refreshed.error();
         if (file.writes().move_count() != delivery->move_count) continue;
         if (!request.file.has_same_layers(file.ref())) co_return other_layers();
-        if (answer.code() == ErrorCode::Stale && file.attributes().cuts == request.file.cuts) break;
-        co_return answer.error();
+        if (answer.code() != ErrorCode::Stale || file.attributes().cuts != request.file.cuts) co_return answer.error();
+        request.file.epoch = file.epoch();
+        break;
       }
       default:
         if (!lacks_space(answer.code())) co_return answer.error();

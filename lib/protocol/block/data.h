@@ -114,6 +114,9 @@ struct FileRef {
   std::uint64_t lists = 0;
   std::vector<Layer> below = {};  // the nearest first. Their cuts are compared and recorded as those of the top are
   InodeNumber owner = 0;          // the inode whose bytes these are; 0: that does not matter
+  /// Of the metaserver that told the sender all this. A restore since then may have lost its layers and cuts. 0: that
+  /// is not checked. It is never stored, so each request packs it by itself.
+  std::uint64_t epoch = 0;
 
   /// Its inode number alone does not tell where its bytes are.
   bool is_elsewhere() const { return owner != 0 && (owner != inode || !below.empty()); }
@@ -218,6 +221,7 @@ struct ReadRequest {
   void fields(V& v) {
     v("file", file);
     v("parts", parts);
+    v.since(18, "epoch", file.epoch);
   }
 };
 
@@ -228,6 +232,7 @@ struct AuditFile {
   void fields(V& v) {
     v("file", file);
     v("blocks", blocks);
+    v.since(18, "epoch", file.epoch);
   }
 };
 /// Some blocks of a run that was asked for, all in the same state and version.
@@ -296,6 +301,7 @@ struct RepairRequest {
   void fields(V& v) {
     v("file", file);
     v("blocks", blocks);
+    v.since(18, "epoch", file.epoch);
   }
 };
 

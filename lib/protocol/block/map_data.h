@@ -43,6 +43,7 @@ struct MapRequest {
     v("file", file);
     v("first", first);
     v("with_holes", with_holes);
+    v.since(18, "epoch", file.epoch);
   }
 };
 

@@ -105,7 +105,9 @@ inline std::vector<CutRecord> records_of(const FileRef& file) {
   records.reserve(file.below.size() + 2);
   for (std::uint32_t layer = 0; layer < file.layer_count(); ++layer)
     records.push_back({file.number_of(layer), file.cuts_of(layer)});
-  if (file.is_elsewhere()) records.push_back({file.owner, {}, false, {}, file});
+  if (!file.is_elsewhere()) return records;
+  records.push_back({file.owner, {}, false, {}, file});
+  records.back().newest->epoch = 0;
   return records;
 }
 struct FetchReply {

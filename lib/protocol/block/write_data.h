@@ -85,6 +85,7 @@ struct WriteRequest {
     v("is_first", is_first);
     v("file", file);
     v("parts", parts);
+    v.since(18, "epoch", file.epoch);
   }
 };
 
@@ -150,6 +151,7 @@ struct DirectWriteRequest {
     v("is_first", is_first);
     v("file", file);
     v("ranges", ranges);
+    v.since(18, "epoch", file.epoch);
   }
 };
 

@@ -253,6 +253,7 @@ struct HeartbeatRequest {
   std::uint64_t heard_synced = 0;
   /// Metadata from before this change would free data that is to stay. An idle store saves `durable_index` for it too.
   std::uint64_t reprieve_index = 0;
+  std::uint64_t restore_epoch = 0;  // that the last restore began: see FileRef::epoch
   template <class V>
   void fields(V& v) {
     v("level", level);
@@ -282,6 +283,7 @@ struct HeartbeatRequest {
     v.since(17, "known_location", known_location);
     v.since(18, "heard_synced", heard_synced);
     v.since(18, "reprieve_index", reprieve_index);
+    v.since(18, "restore_epoch", restore_epoch);
   }
 };
 
