@@ -37,10 +37,15 @@ Result<void> check_source(const Node& node, const Licence& licence, std::uint64_
   return node.is_complete(range) ? licence.check_was_granted() : Result<void>();
 }
 
-/// For those who only ask where bytes are. The view through the layers heeds cuts that a full store cannot record.
+/// Without a free byte, or without a metaserver, a store records no cuts. It can still be read.
+bool has_left_unrecorded(const Result<void>& admitted) {
+  return admitted.code() == ErrorCode::NoSpace || admitted.code() == ErrorCode::Unavailable;
+}
+
+/// For those who only ask where bytes are. The view through the layers heeds cuts that are not recorded.
 Result<void> admit_cuts_to_look(Node& node, const protocol::FileRef& file) {
   const Result<void> admitted = node.admit_cuts(file);
-  return admitted.code() == ErrorCode::NoSpace ? Result<void>() : admitted;
+  return has_left_unrecorded(admitted) ? Result<void>() : admitted;
 }
 
 /// The range was declared lost when some layer of the file was there.
@@ -176,8 +181,8 @@ protocol::ServedTask<ReadRequest> Reader::read(ReadRequest request, protocol::Ro
   }
   // Until the index is asked nothing waits: what is absent there is so only if the range was complete at that moment.
   const Result<void> admitted = node_.admit_cuts(request.file);
-  // A store without a free byte can still be read: the cuts that it cannot record count for this read.
-  if (!admitted && admitted.code() != ErrorCode::NoSpace) co_return admitted.error();
+  // The cuts that it cannot record count for this read.
+  if (!admitted && !has_left_unrecorded(admitted)) co_return admitted.error();
   const bool lacks_cuts = !admitted && is_plain;
   std::vector<Completeness> before;
   std::vector<store::ReadWish> wishes;

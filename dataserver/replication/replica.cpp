@@ -131,6 +131,7 @@ void Replica::confirm_term(std::uint64_t term) {
 void Replica::grant_writes_until(Time until) {
   if (!impl_->licence.is_fresh(impl_->node.env.loop.now())) impl_->node.changed.notify_all();
   impl_->licence.grant_until(until);
+  impl_->node.restore_known_until = until;
 }
 void Replica::fence(const SessionId& session) {
   impl_->licence.fence(session);

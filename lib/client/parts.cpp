@@ -200,9 +200,13 @@ void Filesystem::Parts::on_loss(const File& file, const Error& error) {
 Task<void> Filesystem::Parts::run_housekeeping() {
   for (;;) {
     co_await sleep_for(loop, timing::kSizeReportEvery);
-    for (const auto& [inode, file] : inodes.open_files())
+    for (const auto& [inode, file] : inodes.open_files()) {
       if (file->is_to_report() && !Reporter::is_told_soon(*file) && !file->metadata.is_locked())
         background.spawn(reporter.report_progress(file));
+      // After a restore its writes wait for a new mark, and a metaserver that is still read-only refuses that.
+      const bool lacks_mark = file->writes().has_queued() && file->mark_epoch() < meta.epoch();
+      if (lacks_mark && file->epoch() == meta.epoch() && !file->metadata.is_locked()) watch.look_again(file);
+    }
     const Time now = loop.now();
     inodes.forget([this, now](const OpenFile& file) {
       if (file.use().handle_count > 0 || file.writes().has_queued() || Reporter::is_busy(file)) return false;

@@ -202,8 +202,9 @@ Result<protocol::HeartbeatRequest> Heartbeats::make_heartbeat(Slot slot) {
     facts.fences.erase(facts.fences.begin(), facts.fences.end() - kFencesPerCall);
   protocol::HeartbeatRequest request = leading_.map.watch()->heartbeat(slot, *ring, std::move(facts));
   request.reprieve_index = leading_.submitter.last_reprieve();
-  MENDFS_TRY(const RestoreRecord restore, leading_.names.last_restore());
-  request.restore_epoch = restore.epoch;
+  // Not last_restore(), which forgets a restore once that is accepted.
+  MENDFS_TRY(const AcceptedLoss loss, leading_.names.accepted_loss());
+  request.restore_epoch = loss.epoch;
   return request;
 }
 

@@ -214,47 +214,90 @@ Task<void> write_and_sync(client::Filesystem* filesystem, client::HandleId handl
   *is_synced = written.ok() && synced.ok();
 }
 
-TEST_CASE_METHOD(Lab, "a write that waits through a rescue goes to no layer or cut that was lost", "[rescue]") {
-  SimProcess& machine = cluster.new_client();
-  const auto staying = run(world, mount_patiently(machine.env(), cluster.mount_options(machine)));
-  client::OpenFlags flags;
-  flags.write = true;
-  const InodeNumber inode = run(world, find_path(*staying, "/first"))->inode;
-  const client::HandleId handle = run(world, staying->open_found(inode, flags))->handle;
-  bool is_synced = false;
-  run(world, write_and_sync(staying.get(), handle, "/older", &is_synced));
-  REQUIRE(std::exchange(is_synced, false));
-  world.run_for(kPromised);
-  for (Slot slot = 0; slot < 3; ++slot) {
-    cluster.data(slot).kill();
-    world.network().block_both_ways(machine.id(), cluster.data(slot).id());
+/// A second mount stays through a rescue, and has a write to "/first" waiting.
+struct Staying : Lab {
+  void open() {
+    client::OpenFlags flags;
+    flags.write = true;
+    handle = run(world, staying->open_found(inode, flags))->handle;
   }
-  SECTION("a snapshot") {
+  void take_snapshot() {
     REQUIRE(run(world, filesystem->ask_folder(folder_request(folder_op::CreateSnapshot{"s"}))).ok());
   }
-  SECTION("a truncate") {
-    protocol::SetAttributesRequest cut;
-    cut.inode = inode;
-    cut.size = 1;
-    REQUIRE(run(world, staying->set_attributes(cut)).ok());
+  void kill_dataservers() {
+    world.run_for(kPromised);
+    for (Slot slot = 0; slot < 3; ++slot) {
+      cluster.data(slot).kill();
+      world.network().block_both_ways(machine.id(), cluster.data(slot).id());
+    }
   }
-  world.run_for(1s);
-  Scope writing;
-  writing.spawn(write_and_sync(staying.get(), handle, "/first", &is_synced));
-  world.run_for(1s);
+  void write_and_rescue() {
+    world.run_for(1s);
+    writing.spawn(write_and_sync(staying.get(), handle, "/later", &is_synced));
+    world.run_for(1s);
+    lose_metadata();
+    world.network().block_both_ways(machine.id(), cluster.meta().id());
+    cluster.start_all();
+    REQUIRE(begin_rescue().ok());
+    start_anew();
+  }
+  /// The dataservers hear from the mount before it hears of the restore.
+  void return_to_dataservers() {
+    world.network().heal_all();
+    world.network().block_both_ways(machine.id(), cluster.meta().id());
+  }
+  void end_write() {
+    world.run_for(3s);
+    world.network().heal_all();
+    REQUIRE(world.run_until([&] { return is_synced; }, 60s));
+  }
+  std::string content_of(const std::string& path) {
+    return *run(world, content_of_inode(*filesystem, run(world, find_path(*filesystem, path))->inode));
+  }
 
-  lose_metadata();
-  world.network().block_both_ways(machine.id(), cluster.meta().id());
-  cluster.start_all();
-  REQUIRE(begin_rescue().ok());
-  start_anew();
-  // The dataservers hear from the mount before it hears of the restore.
-  world.network().heal_all();
-  world.network().block_both_ways(machine.id(), cluster.meta().id());
-  world.run_for(3s);
-  world.network().heal_all();
-  REQUIRE(world.run_until([&] { return is_synced; }, 60s));
-  CHECK(has("/first"));
+  SimProcess& machine = cluster.new_client();
+  std::unique_ptr<client::Filesystem> staying =
+      run(world, mount_patiently(machine.env(), cluster.mount_options(machine)));
+  InodeNumber inode = run(world, find_path(*staying, "/first"))->inode;
+  client::HandleId handle = 0;
+  bool is_synced = false;
+  Scope writing;
+};
+
+TEST_CASE_METHOD(Staying, "a write that waits through a rescue goes to no layer or cut that was lost", "[rescue]") {
+  const std::string lost = GENERATE("snapshot", "truncate");
+  const std::string then = GENERATE("nothing", "accept", "restart");
+  CAPTURE(lost, then);
+  open();
+  run(world, write_and_sync(staying.get(), handle, "/older", &is_synced));
+  REQUIRE(std::exchange(is_synced, false));
+  kill_dataservers();
+  if (lost == "snapshot") take_snapshot();
+  protocol::SetAttributesRequest cut;
+  cut.inode = inode;
+  cut.size = 1;
+  if (lost == "truncate") REQUIRE(run(world, staying->set_attributes(cut)).ok());
+  write_and_rescue();
+  if (then == "accept") REQUIRE(ask("checkpoint.accept").ok());
+  world.run_for(1s);
+  return_to_dataservers();
+  for (Slot slot = 0; then == "restart" && slot < 3; ++slot) {
+    cluster.start(cluster.data(slot));
+    world.network().block_both_ways(cluster.meta().id(), cluster.data(slot).id());
+  }
+  end_write();
+  CHECK(content_of("/first") == "/later");
+}
+
+TEST_CASE_METHOD(Staying, "a write that waits through a rescue changes no snapshot", "[rescue]") {
+  take_snapshot();
+  kill_dataservers();
+  open();
+  write_and_rescue();
+  return_to_dataservers();
+  end_write();
+  CHECK(content_of("/first") == "/later");
+  CHECK(content_of("/.snap/s/first") == "/first");
 }
 
 TEST_CASE("a new leader continues the rescue copies", "[rescue]") {

@@ -241,8 +241,11 @@ Result<void> Node::admit_cuts(const protocol::FileRef& file) {
 
 /// The restore has asked the dataservers where each file is, and does not ask again.
 Result<void> Node::check_after_restore(const protocol::FileRef& file) const {
-  if (file.epoch == 0 || file.epoch >= restore_epoch) return {};
-  return Error{ErrorCode::Stale, "the metadata was restored: fetch the file's inode anew"};
+  if (file.epoch == 0) return {};
+  if (file.epoch < restore_epoch)
+    return Error{ErrorCode::Stale, "the metadata was restored: fetch the file's inode anew"};
+  if (env.loop.now() < restore_known_until) return {};
+  return Error{ErrorCode::Unavailable, "the metaserver has not been heard of: no writes are taken"};
 }
 
 Result<void> Node::admit_write(const protocol::FileRef& file) {

@@ -37,8 +37,9 @@ class Node {
   store::BlockStore& store;
   /// Notified when completeness changes, or anything else that decides whether writes can be taken.
   Signal changed;
-  std::uint64_t blocks_mended = 0;  // since the start
-  std::uint64_t restore_epoch = 0;  // of the last heartbeat. No client is served before the first one
+  std::uint64_t blocks_mended = 0;         // since the start
+  std::uint64_t restore_epoch = 0;         // of the last heartbeat
+  Time restore_known_until = Time::min();  // as long as that grants writes
 
   MetadataGuard& metadata_guard() { return metadata_guard_; }
 
@@ -112,7 +113,8 @@ class Node {
   /// Records cuts that the request knows and this server does not. Stale when it is the other way round, or the file's
   /// bytes have another number now; StaleHandle when the file is deleted. At once, so nothing changes between it and
   /// what follows.
-  /// The same holds for each layer below it, and one that is deleted is Stale. So are cuts from before a restore.
+  /// The same holds for each layer below it, and one that is deleted is Stale. So are new cuts from before a restore.
+  /// Unavailable: it records none of a client now, as it may have missed a restore.
   Result<void> admit_cuts(const protocol::FileRef& file);
   /// The same before a write. It also records where the file is (protocol::CutRecord::newest). Any layers from before
   /// a restore are Stale.

@@ -54,6 +54,7 @@ struct FileReport {
   bool is_written = false;    // since it was set
   bool may_owe = false;       // the metaserver asks for a report before it tells others of the file
   bool is_told_soon = false;  // the file was closed, and a call for many is about to report it and to remove its mark
+  std::uint64_t mark_epoch = 0;  // in which it was set last
 
   /// Our last change of the file, as far as it may not be durable.
   Change last_change;

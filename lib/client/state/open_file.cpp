@@ -72,9 +72,9 @@ void OpenFile::learn(const protocol::Attributes& newer, std::uint64_t epoch) {
   attributes_ = newer;
 }
 
-protocol::FileRef OpenFile::ref() const {
+protocol::FileRef OpenFile::ref_in(std::uint64_t epoch) const {
   protocol::FileRef file = protocol::ref_of(attributes_);
-  file.epoch = epoch_;
+  file.epoch = epoch;
   return file;
 }
 

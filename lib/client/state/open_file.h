@@ -69,7 +69,10 @@ class OpenFile {
   /// How its bytes are spread. They may be moved whenever this mount has no write mark on the file.
   const Layout& layout() const { return attributes_.layout; }
   /// For a request. Servers::call() adds which lists of holders are known.
-  protocol::FileRef ref() const;
+  protocol::FileRef ref() const { return ref_in(epoch_); }
+  /// For a write. After a restore, a snapshot or the way back may share the top layer until the file is marked again.
+  protocol::FileRef ref_to_write() const { return ref_in(mark_epoch()); }
+  std::uint64_t mark_epoch() const { return report_.mark_epoch; }
 
   /// As this mount sees it.
   std::uint64_t size() const { return std::max(attributes_.size, writes_.end()); }
@@ -105,6 +108,8 @@ class OpenFile {
   friend class Reporter;
   friend class Handles;
   friend class Inodes;
+
+  protocol::FileRef ref_in(std::uint64_t epoch) const;
 
   protocol::Attributes attributes_;
   std::uint64_t epoch_ = 0;

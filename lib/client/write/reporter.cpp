@@ -65,6 +65,7 @@ void Reporter::record_open(const File& file, bool for_writing, const SessionId& 
   FileReport& report = file->report_;
   // A session that lapsed meanwhile has taken the mark along: the first write sets it again.
   if (for_writing) report.has_mark = session == meta_.session() && !unmarked_early_.contains(file->inode);
+  if (for_writing) report.mark_epoch = std::max(report.mark_epoch, change.epoch);
   report.last_change = std::max(report.last_change, change);
 }
 
@@ -132,6 +133,7 @@ Task<Result<void>> Reporter::ensure_mark(File file) {
     file->learn(answer->reply.attributes, answer->change.epoch);
     // A session that lapsed meanwhile has taken the mark along.
     file->report_.has_mark = session == meta_.session();
+    file->report_.mark_epoch = std::max(file->report_.mark_epoch, answer->change.epoch);
   }
   co_return Result<void>{};
 }

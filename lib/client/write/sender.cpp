@@ -39,7 +39,7 @@ Delivery::Delivery(File written, Outgoing outgoing)
       give_up_count(file->writes().give_up_count()),
       move_count(file->writes().move_count()) {
   request.id = outgoing.id;
-  request.file = file->ref();
+  request.file = file->ref_to_write();
   request.parts = message.parts;
   // Holders answer a first write that comes directly without a sync.
   const bool may_go_unsynced = outgoing.is_first && outgoing.promise;
@@ -51,7 +51,7 @@ std::shared_ptr<DirectWrite> Sender::send_directly(const OpenFile& file, const s
   protocol::DirectWriteRequest common;
   common.id = messages.front().id;
   common.answered_below = answered_below();
-  common.file = file.ref();
+  common.file = file.ref_to_write();
   common.is_first = messages.front().is_first;
   auto direct = std::make_shared<DirectWrite>(loop_, servers_, std::move(common));
   bool is_used = false;
@@ -130,7 +130,7 @@ Task<Result<protocol::WriteReply>> Sender::send(Delivery* delivery, std::shared_
         if (file.writes().move_count() != delivery->move_count) continue;
         if (!request.file.has_same_layers(file.ref())) co_return other_layers();
         if (answer.code() != ErrorCode::Stale || file.attributes().cuts != request.file.cuts) co_return answer.error();
-        request.file.epoch = file.epoch();
+        request.file.epoch = file.mark_epoch();
         break;
       }
       default:
