@@ -205,7 +205,8 @@ Task<void> Filesystem::Parts::run_housekeeping() {
         background.spawn(reporter.report_progress(file));
       // After a restore its writes wait for a new mark, and a metaserver that is still read-only refuses that.
       const bool lacks_mark = file->writes().has_queued() && file->mark_epoch() < meta.epoch();
-      if (lacks_mark && file->epoch() == meta.epoch() && !file->metadata.is_locked()) watch.look_again(file);
+      const bool is_looked_at = file->epoch() == meta.epoch() && file->session() == meta.session();
+      if (lacks_mark && is_looked_at && !file->metadata.is_locked()) watch.look_again(file);
     }
     const Time now = loop.now();
     inodes.forget([this, now](const OpenFile& file) {
