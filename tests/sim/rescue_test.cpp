@@ -214,7 +214,11 @@ Task<void> write_and_sync(client::Filesystem* filesystem, client::HandleId handl
   *is_synced = written.ok() && synced.ok();
 }
 
-/// A second mount stays through a rescue, and has a write to "/first" waiting.
+Task<void> read_first_byte(client::Filesystem* filesystem, client::HandleId handle) {
+  (void)co_await filesystem->read(handle, 0, 1);
+}
+
+/// A second mount stays through a rescue, and has a request for "/first" waiting.
 struct Staying : Lab {
   void open() {
     client::OpenFlags flags;
@@ -223,6 +227,12 @@ struct Staying : Lab {
   }
   void take_snapshot() {
     REQUIRE(run(world, filesystem->ask_folder(folder_request(folder_op::CreateSnapshot{"s"}))).ok());
+  }
+  void truncate() {
+    protocol::SetAttributesRequest cut;
+    cut.inode = inode;
+    cut.size = 1;
+    REQUIRE(run(world, staying->set_attributes(cut)).ok());
   }
   void kill_dataservers() {
     world.run_for(kPromised);
@@ -233,7 +243,10 @@ struct Staying : Lab {
   }
   void write_and_rescue() {
     world.run_for(1s);
-    writing.spawn(write_and_sync(staying.get(), handle, "/later", &is_synced));
+    waiting.spawn(write_and_sync(staying.get(), handle, "/later", &is_synced));
+    rescue();
+  }
+  void rescue() {
     world.run_for(1s);
     lose_metadata();
     world.network().block_both_ways(machine.id(), cluster.meta().id());
@@ -261,30 +274,23 @@ struct Staying : Lab {
   InodeNumber inode = run(world, find_path(*staying, "/first"))->inode;
   client::HandleId handle = 0;
   bool is_synced = false;
-  Scope writing;
+  Scope waiting;
 };
 
 TEST_CASE_METHOD(Staying, "a write that waits through a rescue goes to no layer or cut that was lost", "[rescue]") {
   const std::string lost = GENERATE("snapshot", "truncate");
-  const std::string then = GENERATE("nothing", "accept", "restart");
+  const std::string then = GENERATE("nothing", "accept");
   CAPTURE(lost, then);
   open();
   run(world, write_and_sync(staying.get(), handle, "/older", &is_synced));
   REQUIRE(std::exchange(is_synced, false));
   kill_dataservers();
   if (lost == "snapshot") take_snapshot();
-  protocol::SetAttributesRequest cut;
-  cut.inode = inode;
-  cut.size = 1;
-  if (lost == "truncate") REQUIRE(run(world, staying->set_attributes(cut)).ok());
+  if (lost == "truncate") truncate();
   write_and_rescue();
   if (then == "accept") REQUIRE(ask("checkpoint.accept").ok());
   world.run_for(1s);
   return_to_dataservers();
-  for (Slot slot = 0; then == "restart" && slot < 3; ++slot) {
-    cluster.start(cluster.data(slot));
-    world.network().block_both_ways(cluster.meta().id(), cluster.data(slot).id());
-  }
   end_write();
   CHECK(content_of("/first") == "/later");
 }
@@ -298,6 +304,22 @@ TEST_CASE_METHOD(Staying, "a write that waits through a rescue changes no snapsh
   end_write();
   CHECK(content_of("/first") == "/later");
   CHECK(content_of("/.snap/s/first") == "/first");
+}
+
+TEST_CASE_METHOD(Staying, "a dataserver that has just started records no cut that a rescue has lost", "[rescue]") {
+  open();
+  kill_dataservers();
+  truncate();
+  waiting.spawn(read_first_byte(staying.get(), handle));
+  rescue();
+  return_to_dataservers();
+  for (Slot slot = 0; slot < 3; ++slot) {
+    cluster.start(cluster.data(slot));
+    world.network().block_both_ways(cluster.meta().id(), cluster.data(slot).id());
+  }
+  world.run_for(5s);
+  world.network().heal_all();
+  CHECK(content_of("/first") == "/first");
 }
 
 TEST_CASE("a new leader continues the rescue copies", "[rescue]") {
