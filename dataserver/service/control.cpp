@@ -480,6 +480,8 @@ Task<Result<protocol::KnownCutsReply>> Control::handle(protocol::KnownCutsReques
   MENDFS_CO_TRY_VOID(check_cluster(request.cluster));
   if (request.inodes.size() > protocol::KnownCutsRequest::kCountMax)
     co_return Error{ErrorCode::Malformed, "too many files at once"};
+  std::uint64_t& restore_epoch = parts_.replica.node().restore_epoch;
+  restore_epoch = std::max(restore_epoch, request.restore_epoch);
   protocol::KnownCutsReply reply;
   for (const InodeNumber inode : request.inodes) {
     MENDFS_CO_TRY(store::FileCuts known, parts_.store.cuts(inode));

@@ -370,8 +370,9 @@ Task<Result<void>> NewerData::find_former_bytes(Files* files) {
 
 Task<Result<void>> NewerData::ask_for_records(std::set<InodeNumber> numbers, KnownRecords* known) {
   MENDFS_CO_TRY(const SharedRing ring, leading_.map.state());
+  MENDFS_CO_TRY(const AcceptedLoss loss, leading_.names.accepted_loss());
   for (auto next = numbers.begin(); next != numbers.end();) {
-    protocol::KnownCutsRequest request{.cluster = ring->cluster.cluster, .inodes = {}};
+    protocol::KnownCutsRequest request{.cluster = ring->cluster.cluster, .inodes = {}, .restore_epoch = loss.epoch};
     for (; next != numbers.end() && request.inodes.size() < page_size(protocol::KnownCutsRequest::kCountMax); ++next) {
       request.inodes.push_back(*next);
       known->try_emplace(*next);

@@ -322,6 +322,41 @@ TEST_CASE_METHOD(Staying, "a dataserver that has just started records no cut tha
   CHECK(content_of("/first") == "/first");
 }
 
+TEST_CASE_METHOD(Staying, "a dataserver that has answered a rescue records no cut that it has lost", "[rescue]") {
+  // One call to each dataserver is lost. If that is the first heartbeat, the old metaserver's grant still holds.
+  const int lost_call = GENERATE(range(1, 16));
+  CAPTURE(lost_call);
+  SimNetwork& net = world.network();
+  const ProcessId meta = cluster.meta().id();
+  open();
+  world.run_for(kPromised);
+  for (Slot slot = 0; slot < 3; ++slot) {
+    net.block_both_ways(machine.id(), cluster.data(slot).id());
+    net.block(meta, cluster.data(slot).id());
+  }
+  truncate();
+  waiting.spawn(read_first_byte(staying.get(), handle));
+  lose_metadata();
+  net.block_both_ways(machine.id(), meta);
+  for (Slot slot = 0; slot < 3; ++slot) net.unblock(meta, cluster.data(slot).id());
+  REQUIRE(begin_rescue().ok());
+  REQUIRE(world.run_until([&] { return !cluster.meta_host()->ended().empty(); }, 60s));
+  cluster.start(cluster.meta());
+  std::map<ProcessId, int> calls;
+  net.set_delivery_hook([&](ProcessId from, ProcessId to) {
+    if (from != meta || ++calls[to] != lost_call) return;
+    net.block(meta, to);
+    cluster.meta().loop().post([&net, meta, to] { net.unblock(meta, to); });
+  });
+  REQUIRE(world.run_until([&] { return cluster.meta_host()->server().is_serving(); }, 60s));
+  net.set_delivery_hook({});
+  return_to_dataservers();
+  world.run_for(5s);
+  net.heal_all();
+  mount();
+  CHECK(content_of("/first") == "/first");
+}
+
 TEST_CASE("a new leader continues the rescue copies", "[rescue]") {
   Lab lab(Seats(3), GENERATE(1, 3));
   const Names before = lab.all_files(".export");

@@ -38,8 +38,8 @@ class Node {
   /// Notified when completeness changes, or anything else that decides whether writes can be taken.
   Signal changed;
   std::uint64_t blocks_mended = 0;         // since the start
-  std::uint64_t restore_epoch = 0;         // of the last heartbeat
-  Time restore_known_until = Time::min();  // as long as that grants writes
+  std::uint64_t restore_epoch = 0;         // as the metaserver has told it last
+  Time restore_known_until = Time::min();  // as long as it grants writes
 
   MetadataGuard& metadata_guard() { return metadata_guard_; }
 

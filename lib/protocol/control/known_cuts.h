@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <vector>
 
 #include "protocol/block/ring_data.h"
@@ -20,17 +21,20 @@ struct KnownCutsReply {
     v("dead", dead);
   }
 };
-/// Changes nothing.
+/// Changes nothing that is stored.
 struct KnownCutsRequest {
   static constexpr const char* kMethod = "node.known_cuts";
   static constexpr std::size_t kCountMax = 1024;
   using Reply = KnownCutsReply;
   ClusterId cluster;
   std::vector<InodeNumber> inodes;  // kCountMax at most
+  /// A restore asks. It relies on the answer, which may come before any heartbeat: see FileRef::epoch.
+  std::uint64_t restore_epoch = 0;
   template <class V>
   void fields(V& v) {
     v("cluster", cluster);
     v("inodes", inodes);
+    v.since(18, "restore_epoch", restore_epoch);
   }
 };
 
