@@ -224,7 +224,7 @@ Task<Result<void>> Control::handle_heartbeat(protocol::HeartbeatRequest request)
   if (!is_goodbye) MENDFS_CO_TRY_VOID(check_leader(superblock, request.start));
   unsaved_ |= record_leader(superblock, request);
   heard_ = now;
-  parts_.replica.node().restore_epoch = request.restore_epoch;
+  hear_of_restore(request.start, request.restore_epoch);
   // Judged by the term that the store has come with, before it is given a new one.
   MENDFS_CO_TRY_VOID(co_await parts_.rebuild.handle_heartbeat(request));
   const bool had_left = has_left(superblock);
@@ -257,6 +257,12 @@ Task<Result<void>> Control::handle_heartbeat(protocol::HeartbeatRequest request)
   if (effects.term_to_confirm) parts_.replica.confirm_term(*effects.term_to_confirm);
   extend_grants(request);
   co_return Result<void>();
+}
+
+/// The calls of one start may overtake each other. Another start may have other metadata, with an earlier restore.
+void Control::hear_of_restore(const Uuid& start, std::uint64_t epoch) {
+  std::uint64_t& known = parts_.replica.node().restore_epoch;
+  known = std::exchange(restore_told_by_, start) == start ? std::max(known, epoch) : epoch;
 }
 
 void Control::extend_grants(const protocol::HeartbeatRequest& request) {
@@ -480,8 +486,8 @@ Task<Result<protocol::KnownCutsReply>> Control::handle(protocol::KnownCutsReques
   MENDFS_CO_TRY_VOID(check_cluster(request.cluster));
   if (request.inodes.size() > protocol::KnownCutsRequest::kCountMax)
     co_return Error{ErrorCode::Malformed, "too many files at once"};
-  std::uint64_t& restore_epoch = parts_.replica.node().restore_epoch;
-  restore_epoch = std::max(restore_epoch, request.restore_epoch);
+  if (request.restore_epoch != 0 && check_leader(parts_.store.superblock(), request.start).ok())
+    hear_of_restore(request.start, request.restore_epoch);
   protocol::KnownCutsReply reply;
   for (const InodeNumber inode : request.inodes) {
     MENDFS_CO_TRY(store::FileCuts known, parts_.store.cuts(inode));

@@ -77,6 +77,7 @@ class Control {
   Task<void> answer_in_background(protocol::HeartbeatRequest request, Promise<Result<protocol::HeartbeatReply>> answer);
   Task<Result<protocol::HeartbeatReply>> answer_heartbeat(protocol::HeartbeatRequest request);
   Task<Result<void>> handle_heartbeat(protocol::HeartbeatRequest request);
+  void hear_of_restore(const Uuid& start, std::uint64_t epoch);
   void extend_grants(const protocol::HeartbeatRequest& request);
   Task<Result<void>> enter_level(Level level);
   replication::MetadataGuard& guard() { return parts_.replica.node().metadata_guard(); }
@@ -94,6 +95,7 @@ class Control {
   Time started_;
   std::optional<Time> heard_;
   Time granted_until_{};
+  Uuid restore_told_by_;
   bool unsaved_ = false;              // the superblock has changed, and the last save failed or was given up
   std::vector<Range> lists_changed_;  // the replica does not know yet
   LastHeartbeat last_heartbeat_;

@@ -373,6 +373,7 @@ Task<Result<void>> NewerData::ask_for_records(std::set<InodeNumber> numbers, Kno
   MENDFS_CO_TRY(const AcceptedLoss loss, leading_.names.accepted_loss());
   for (auto next = numbers.begin(); next != numbers.end();) {
     protocol::KnownCutsRequest request{.cluster = ring->cluster.cluster, .inodes = {}, .restore_epoch = loss.epoch};
+    request.start = leading_.incarnation.start;
     for (; next != numbers.end() && request.inodes.size() < page_size(protocol::KnownCutsRequest::kCountMax); ++next) {
       request.inodes.push_back(*next);
       known->try_emplace(*next);

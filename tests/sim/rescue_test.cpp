@@ -357,6 +357,17 @@ TEST_CASE_METHOD(Staying, "a dataserver that has answered a rescue records no cu
   CHECK(content_of("/first") == "/first");
 }
 
+TEST_CASE_METHOD(Lab, "a dataserver heeds no restore of a metaserver that it does not obey", "[rescue]") {
+  for (Slot slot = 0; slot < 3; ++slot) {
+    const store::Superblock& superblock = cluster.store(slot)->superblock();
+    const protocol::KnownCutsRequest request{superblock.cluster, {}, superblock.leader.epoch + 10, Uuid{}};
+    REQUIRE(run(world, protocol::call_control(network(), cluster.data_address(slot), request, world.now() + 1s)).ok());
+  }
+  const Time begun = world.now();
+  put("/second");
+  CHECK(world.now() - begun < 500ms);
+}
+
 TEST_CASE("a new leader continues the rescue copies", "[rescue]") {
   Lab lab(Seats(3), GENERATE(1, 3));
   const Names before = lab.all_files(".export");

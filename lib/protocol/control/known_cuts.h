@@ -30,11 +30,13 @@ struct KnownCutsRequest {
   std::vector<InodeNumber> inodes;  // kCountMax at most
   /// A restore asks. It relies on the answer, which may come before any heartbeat: see FileRef::epoch.
   std::uint64_t restore_epoch = 0;
+  Uuid start = {};  // of the metaserver that restores
   template <class V>
   void fields(V& v) {
     v("cluster", cluster);
     v("inodes", inodes);
     v.since(18, "restore_epoch", restore_epoch);
+    v.since(18, "start", start);
   }
 };
 
