@@ -13,8 +13,10 @@
 #include <vector>
 
 #include "answers/cluster_status.h"
+#include "base/release.h"
 #include "client/base/prepared_write.h"
 #include "protocol/control/control_call.h"
+#include "protocol/control/known_cuts.h"
 #include "protocol/control/rescue.h"
 #include "rpc/answer.h"
 #include "tests/sim/cluster/by_path.h"
@@ -323,8 +325,9 @@ TEST_CASE_METHOD(Staying, "a dataserver that has just started records no cut tha
 }
 
 TEST_CASE_METHOD(Staying, "a dataserver that has answered a rescue records no cut that it has lost", "[rescue]") {
-  // One call to each dataserver is lost. If that is the first heartbeat, the old metaserver's grant still holds.
-  const int lost_call = GENERATE(range(1, 16));
+  // One call to each dataserver is lost, one more arrives, and then the mount's read does. If the lost one is the first
+  // heartbeat, the old metaserver's grant still holds.
+  const int lost_call = GENERATE(range(1, 11));
   CAPTURE(lost_call);
   SimNetwork& net = world.network();
   const ProcessId meta = cluster.meta().id();
@@ -344,20 +347,27 @@ TEST_CASE_METHOD(Staying, "a dataserver that has answered a rescue records no cu
   cluster.start(cluster.meta());
   std::map<ProcessId, int> calls;
   net.set_delivery_hook([&](ProcessId from, ProcessId to) {
-    if (from != meta || ++calls[to] != lost_call) return;
-    net.block(meta, to);
-    cluster.meta().loop().post([&net, meta, to] { net.unblock(meta, to); });
+    if (from != meta) return;
+    const int call = ++calls[to];
+    if (call == lost_call || call > lost_call + 1) net.block(meta, to);
+    if (call == lost_call) cluster.meta().loop().post([&net, meta, to] { net.unblock(meta, to); });
+    if (call != lost_call + 1) return;
+    net.unblock(machine.id(), to);
+    net.unblock(to, machine.id());
   });
-  REQUIRE(world.run_until([&] { return cluster.meta_host()->server().is_serving(); }, 60s));
+  world.run_for(8s);
   net.set_delivery_hook({});
-  return_to_dataservers();
-  world.run_for(5s);
   net.heal_all();
+  REQUIRE(world.run_until([&] { return cluster.meta_host()->server().is_serving(); }, 60s));
   mount();
-  CHECK(content_of("/first") == "/first");
+  // A cut that came before the rescue's question is in the metadata.
+  const CutList known = run(world, find_path(*filesystem, "/first"))->cuts;
+  for (Slot slot = 0; slot < 3; ++slot) CHECK(cluster.store(slot)->cuts(inode)->cuts.number() <= known.number());
+  CHECK(content_of("/first") == (known.number() == 0 ? "/first" : "/"));
 }
 
 TEST_CASE_METHOD(Lab, "a dataserver heeds no restore of a metaserver that it does not obey", "[rescue]") {
+  const AtLevel level(kLevel);
   for (Slot slot = 0; slot < 3; ++slot) {
     const store::Superblock& superblock = cluster.store(slot)->superblock();
     const protocol::KnownCutsRequest request{superblock.cluster, {}, superblock.leader.epoch + 10, Uuid{}};
