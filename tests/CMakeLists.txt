@@ -14,8 +14,12 @@ set_source_files_properties(catch_main.cpp PROPERTIES SKIP_PRECOMPILE_HEADERS ON
 
 # mendfs_run(name label program arguments...): one test for ctest. The label is for scripts/test --only.
 function(mendfs_run name label)
+  set(seconds 900)
+  if(MENDFS_SANITIZE)
+    set(seconds 3000)  # the simulations among the unit tests are that much slower
+  endif()
   add_test(NAME ${name} COMMAND ${ARGN})
-  set_tests_properties(${name} PROPERTIES TIMEOUT 900 LABELS ${label}
+  set_tests_properties(${name} PROPERTIES TIMEOUT ${seconds} LABELS ${label}
     ENVIRONMENT "TSAN_OPTIONS=suppressions=${CMAKE_CURRENT_SOURCE_DIR}/tsan_suppressions.txt")
 endfunction()
 
