@@ -205,8 +205,11 @@ ServedTask<WriteRequest> Replica::serve(WriteRequest request, Buffer data, Calle
   impl_->node.store.clients().record();
   co_await impl_->node.metadata_guard().before_write();
   MENDFS_CO_TRY(const std::shared_ptr<Primary> primary, impl_->primaries.find(request));
+  const std::uint64_t epoch = request.file.epoch;
   Result<WriteReply> reply = co_await primary->write(std::move(request), std::move(data));
   if (!reply) co_return reply.error();
+  // It may have waited for the other holders through a restore that did not ask this server, and so lacks its layer.
+  MENDFS_CO_TRY_VOID(impl_->node.check_after_restore(epoch));
   Served<WriteRequest> answer;
   answer.reply = std::move(*reply);
   co_return answer;

@@ -69,7 +69,10 @@ std::string describe_recovery(const std::string& address, const answers::Recover
         "files that were made in lost changes are gone, and renames are undone. Later writes, truncates and "
         "deletions are taken from the dataservers. A file whose deletion had not reached them comes back\n";
   if (!dataservers.empty())
-    page += fmt::format("what only these dataservers know is left out, as they do not answer: {}\n", dataservers);
+    page += fmt::format(
+        "what only these dataservers know is left out, as they do not answer: {}\n"
+        "start them first if you can. If they come back later, see \"Recover a group\" in runbook.md\n",
+        dataservers);
   return page;
 }
 

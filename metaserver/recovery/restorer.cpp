@@ -86,6 +86,11 @@ Task<Result<void>> Restorer::accept() {
 }
 
 Task<Result<void>> Restorer::take_newer_data(Waiting waiting) {
+  // One that is not asked knows nothing of the restore, and acknowledges writes to lost layers while its grant lasts.
+  if (!leadership_.absent().empty()) {
+    waiting("a dataserver that does not answer may still take writes");
+    co_await sleep_for(leading_.loop, timing::kFenceWait);
+  }
   NewerData newer_data(leading_, calls_, std::move(waiting), leadership_.absent());
   MENDFS_CO_TRY_VOID(co_await newer_data.take());
   if (leading_.names.level() >= EndRestore::kSince) {

@@ -127,6 +127,8 @@ Task<void> SessionKeeper::run() {
 
 Task<void> SessionKeeper::end_lapsed() {
   notice_standstill();
+  // No mount is answered until the restore ends, so none can renew.
+  if (leading_.member.restored_over() > 0) leases_.renew_all(leading_.loop.now());
   const std::vector<SessionId> lapsed = leases_.lapsed(leading_.loop.now());
   for (const SessionId& session : lapsed) {
     record_event(answers::MountEvent::kVanished, session);

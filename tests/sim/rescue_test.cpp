@@ -222,6 +222,7 @@ Task<void> read_first_byte(client::Filesystem* filesystem, client::HandleId hand
 
 /// A second mount stays through a rescue, and has a request for "/first" waiting.
 struct Staying : Lab {
+  using Lab::Lab;
   void open() {
     client::OpenFlags flags;
     flags.write = true;
@@ -364,6 +365,61 @@ TEST_CASE_METHOD(Staying, "a dataserver that has answered a rescue records no cu
   const CutList known = run(world, find_path(*filesystem, "/first"))->cuts;
   for (Slot slot = 0; slot < 3; ++slot) CHECK(cluster.store(slot)->cuts(inode)->cuts.number() <= known.number());
   CHECK(content_of("/first") == (known.number() == 0 ? "/first" : "/"));
+}
+
+TEST_CASE("a write is not lost that waits at a primary which a recovery has missed", "[rescue]") {
+  Staying lab(Seats(3), 3);
+  Cluster& cluster = lab.cluster;
+  SimWorld& world = lab.world;
+  const auto serves = [&] { return cluster.meta_host()->server().is_serving(); };
+  // The first member is to survive, and to lag.
+  cluster.meta().kill();
+  world.run_for(5s);
+  cluster.start(cluster.meta());
+  world.run_for(15s);
+  lab.open();
+  const Layout layout = run(world, find_path(*lab.filesystem, "/first"))->layout;
+  const Slot primary = cluster.lists().find(range_of(0, layout))->primary();
+  std::vector<ProcessId> survivors{cluster.meta().id()};
+  for (Slot slot = 0; slot < 3; ++slot)
+    if (slot != primary) survivors.push_back(cluster.data(slot).id());
+  for (const ProcessId survivor : survivors)
+    for (SimProcess* other : {&cluster.meta(1), &cluster.meta(2), &cluster.data(primary), &lab.machine})
+      world.network().block_both_ways(survivor, other->id());
+  lab.take_snapshot();
+  lab.waiting.spawn(write_and_sync(lab.staying.get(), lab.handle, "/later", &lab.is_synced));
+  world.run_for(1s);
+  REQUIRE(cluster.store(primary)->cuts(lab.inode)->cuts.number() == 1);
+
+  lab.filesystem.reset();
+  world.run_for(5s);
+  REQUIRE(lab.ask("meta.recover", {rpc::Value(true)}).ok());
+  REQUIRE(world.run_until([&] { return !cluster.meta_host()->ended().empty(); }, 60s));
+  cluster.start(cluster.meta());
+  // The old leader grants writes to the primary as late as it can.
+  REQUIRE(world.run_until([&] { return cluster.meta().log().contains("old metadata is accepted"); }, 60s));
+  cluster.meta(1).kill();
+  cluster.meta(2).kill();
+  REQUIRE(world.run_until(serves, 60s));
+  lab.mount();
+  REQUIRE(run(world, find_path(*lab.filesystem, "/first"))->cuts.number() == 0);
+  // That gives the file another top.
+  REQUIRE(run(world, lab.filesystem->open_found(lab.inode, {.write = true})).ok());
+  // The primary reaches its partner before it hears of the recovery.
+  world.network().heal_all();
+  for (Slot slot = 0; slot < 3; ++slot) world.network().block(cluster.meta().id(), cluster.data(slot).id());
+  world.run_for(3s);
+  world.network().heal_all();
+  world.run_for(20s);
+
+  // As the runbook says.
+  cluster.meta().kill();
+  cluster.meta().disk().put("restore", "-");
+  cluster.start(cluster.meta());
+  REQUIRE(world.run_until([&] { return serves() && lab.is_synced; }, 60s));
+  lab.mount();
+  CHECK(lab.content_of("/first") == "/later");
+  CHECK_FALSE(lab.machine.log().contains("session lapsed"));
 }
 
 TEST_CASE_METHOD(Lab, "a dataserver heeds no restore of a metaserver that it does not obey", "[rescue]") {

@@ -235,21 +235,20 @@ Result<void> Node::admit_cuts(const protocol::FileRef& file) {
   }
   CutList merged = known.cuts;
   if (merged.merge(theirs)) news.push_back({file.inode, merged});
-  if (!news.empty()) MENDFS_TRY_VOID(check_after_restore(file));
+  if (!news.empty()) MENDFS_TRY_VOID(check_after_restore(file.epoch));
   return record(news);
 }
 
 /// The restore has asked the dataservers where each file is, and does not ask again.
-Result<void> Node::check_after_restore(const protocol::FileRef& file) const {
-  if (file.epoch == 0) return {};
-  if (file.epoch < restore_epoch)
-    return Error{ErrorCode::Stale, "the metadata was restored: fetch the file's inode anew"};
+Result<void> Node::check_after_restore(std::uint64_t epoch) const {
+  if (epoch == 0) return {};
+  if (epoch < restore_epoch) return Error{ErrorCode::Stale, "the metadata was restored: fetch the file's inode anew"};
   if (env.loop.now() < restore_known_until) return {};
   return Error{ErrorCode::Unavailable, "the metaserver has not been heard of: no writes are taken"};
 }
 
 Result<void> Node::admit_write(const protocol::FileRef& file) {
-  MENDFS_TRY_VOID(check_after_restore(file));
+  MENDFS_TRY_VOID(check_after_restore(file.epoch));
   MENDFS_TRY_VOID(admit_cuts(file));
   if (!file.is_elsewhere()) return {};
   MENDFS_TRY(const store::FileCuts known, store.cuts(file.owner));

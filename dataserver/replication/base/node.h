@@ -119,6 +119,8 @@ class Node {
   /// The same before a write. It also records where the file is (protocol::CutRecord::newest). Any layers from before
   /// a restore are Stale.
   Result<void> admit_write(const protocol::FileRef& file);
+  /// Takes FileRef::epoch. Stale: a restore came after it. Unavailable: this server may have missed one.
+  Result<void> check_after_restore(std::uint64_t epoch) const;
   /// Little but the store's reserve is left.
   bool is_full() { return store.is_nearly_full(); }
   /// Makes what lies in the log before `position` durable, at most all there is, and says up to where it is now.
@@ -135,7 +137,6 @@ class Node {
  private:
   void follow_address(Slot peer, protocol::Channel& channel);
   protocol::HelloRequest make_hello(Slot peer) const;
-  Result<void> check_after_restore(const protocol::FileRef& file) const;
   Result<void> record(std::span<const protocol::CutRecord> news);
 
   std::function<void(Error)> stop_;
