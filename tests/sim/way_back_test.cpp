@@ -1242,6 +1242,24 @@ TEST_CASE_METHOD(Restores, "a file of which the dataservers know more is neither
   CHECK(run(world, truncating("base", 10)).code() == ErrorCode::Io);
 }
 
+TEST_CASE_METHOD(Restores, "a truncate that a restore has missed cuts nothing that was written since", "[way_back]") {
+  // The first one has the number that the restore gives to its seal.
+  const std::uint64_t missed = GENERATE(1, 2);
+  const std::string way = GENERATE("-", "recover");
+  CAPTURE(missed, way);
+  const protocol::Attributes file = attributes("base");
+  restore_by_hand(way);
+  change("base", 1000, "since");
+  protocol::CutRecord cut{file.data(), {}};
+  cut.cuts.add({file.cuts.number() + missed, 10});
+  REQUIRE(cluster.store(0)->add_cuts(cut).ok());
+  restore_by_hand("-");
+  const std::string bytes = content("base");
+  REQUIRE(bytes.size() >= 1005);
+  CHECK(bytes.substr(0, 10) == base.substr(0, 10));
+  CHECK(bytes.substr(1000, 5) == "since");
+}
+
 TEST_CASE_METHOD(LayeredFiles, "a restore does not make a file longer whose last block has no good copy just then",
                  "[way_back]") {
   change("base", kSize, "end");
