@@ -224,7 +224,8 @@ Task<Result<Snapshot>> Folder::take(std::string name) {
       const Result<protocol::FolderReply> made = co_await ask(std::move(create));
       if (made.ok()) continue;
       why = made.error();
-      if (!is_passing(why.code)) break;
+      // An earlier try that got no answer may have taken it since the look.
+      if (!is_passing(why.code) && why.code != ErrorCode::Exists) break;
     }
     co_await sleep_for(*loop_, kAskAgainAfter);
   }

@@ -13,6 +13,11 @@ namespace mendfs::sim::mirror_test {
 using Catch::Contains;
 using Names = std::vector<std::string>;
 
+Task<void> take_monday(mirror::Folder* folder, Names* refusals) {
+  const Result<mirror::Snapshot> taken = co_await folder->take("monday");
+  refusals->push_back(refusal_in(taken));
+}
+
 TEST_CASE_METHOD(Sites, "only what has changed is sent", "[cases]") {
   folder("/lab/many");
   for (int i = 0; i < 100; ++i) file("/lab/many/" + std::to_string(i), std::string(3000, 'x'));
@@ -240,6 +245,18 @@ TEST_CASE_METHOD(Sites, "a power cut of the target's metaserver at any step need
   cluster.start(cluster.meta());
   REQUIRE(world.run_until([&] { return source.reports && target.reports; }, 5min));
   check_arrived(mirrored().snapshot);
+}
+
+TEST_CASE_METHOD(Sites, "a snapshot that another try takes after the look counts as taken", "[cases]") {
+  End end(*this);
+  mirror::Folder lab =
+      done(mirror::Folder::open(end.process.loop(), *end.files, "/lab", mirror::Folder::IfMissing::Fail));
+  Names refusals;
+  end.scope.spawn(take_monday(&lab, &refusals));
+  end.scope.spawn(take_monday(&lab, &refusals));
+  REQUIRE(world.run_until([&] { return refusals.size() == 2; }, 1min));
+  CHECK(refusals == Names(2, "no refusal"));
+  CHECK(snapshots("/lab") == Names{"monday"});
 }
 
 TEST_CASE_METHOD(Sites, "a receiver whose source is gone ends while its metaserver is down", "[cases]") {
