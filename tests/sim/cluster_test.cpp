@@ -223,6 +223,12 @@ TEST_CASE("a mirror goes on after its only copy has had a disk error") {
   CHECK(outcome.met.has(Ingredient::Mirrors));
 }
 
+TEST_CASE("a mirror's folder stays in the trash above one that was deleted while the clock was behind") {
+  const Outcome outcome = simulate(276876102001880);
+  CHECK(outcome.failure == "");
+  CHECK(outcome.excused.contains("a folder stays in the trash for one in it that stays longer"));
+}
+
 TEST_CASE("an excuse that each seed needs is beyond its bound", "[excuses]") {
   CHECK(excuse_bound("ENOSPC", 25) < 25);
   CHECK(excuse_bound("a new one", 25) < excuse_bound("ENOSPC", 25));

@@ -60,6 +60,22 @@ TEST_CASE_METHOD(ClockLab, "nothing leaves the trash by the running time alone",
   CHECK(trash().empty());
 }
 
+TEST_CASE_METHOD(ClockLab, "a folder that a clock keeps longer in the trash keeps those above it", "[clock]") {
+  keep_for(5s);
+  folder("/lab/above");
+  folder("/lab/above/d");
+  folder("/lab/above/beside");
+  delete_one("/lab/above/d/f");
+  set_clock(-100s);
+  remove("/lab/above/d");
+  set_clock(0s);
+  remove("/lab/above");
+  world.run_for(100s);
+  CHECK(trash() == Paths{"/lab/above", "/lab/above/d"});
+  world.run_for(10s);
+  CHECK(trash().empty());
+}
+
 TEST_CASE("the running time adds up over restarts and leaders", "[clock]") {
   ClockLab lab(GENERATE(1U, 3U));
   lab.keep_for(40s);

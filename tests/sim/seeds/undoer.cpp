@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -38,6 +39,22 @@ Task<Result<void>> set_patiently(client::Filesystem& filesystem, protocol::Folde
     // This waits until a metaserver leads.
     MENDFS_CO_TRY_VOID(co_await filesystem.ask_folder(folder_request(folder_op::Measure{}, "/")));
   }
+}
+
+Task<Result<std::vector<protocol::TrashEntry>>> list_whole_trash(client::Filesystem& filesystem) {
+  std::vector<protocol::TrashEntry> all;
+  protocol::FolderRequest request = folder_request(folder_op::ListTrash{}, "/");
+  do {
+    MENDFS_CO_TRY(const protocol::FolderReply page, co_await filesystem.ask_folder(request));
+    all.insert(all.end(), page.entries.begin(), page.entries.end());
+    request.after = page.next;
+  } while (!request.after.empty());
+  co_return all;
+}
+
+/// A folder is deleted after all that is in it.
+bool lies_in(const protocol::TrashEntry& entry, const protocol::TrashEntry& folder) {
+  return S_ISDIR(folder.mode) && entry.id < folder.id && entry.path.starts_with(folder.path + "/");
 }
 
 }  // namespace
@@ -277,13 +294,20 @@ Task<void> Undoer::check(client::Filesystem& filesystem) {
 
 Task<void> Undoer::check_expiry(Loop& loop, client::Filesystem& filesystem, Time deadline) {
   if (options_.kept_elsewhere > kSettlesWithin) co_return;
-  const auto is_due = [this](const protocol::TrashEntry& entry) {
-    // undo.md: "If the clock was set back between a folder's files and the folder itself, the empty folder stays so
-    // much longer."
+  // undo.md: "If the clock was set back between a folder's files and the folder itself, the empty folder stays so
+  // much longer. So do deleted folders above it."
+  const auto is_prolonged = [this](const protocol::TrashEntry& entry) {
     const Duration longer = Duration(entry.until - entry.time) - options_.kept_elsewhere;
-    const bool is_prolonged = S_ISDIR(entry.mode) && longer > 0s && longer <= journal_.clock_set_back();
+    return S_ISDIR(entry.mode) && longer > 0s && longer <= journal_.clock_set_back();
+  };
+  // A folder is excused only by what is still in it at the deadline, which may be on any page.
+  std::optional<std::vector<protocol::TrashEntry>> left;
+  const auto is_due = [&](const protocol::TrashEntry& entry) {
+    const auto keeps_it = [&](const protocol::TrashEntry& one) { return is_prolonged(one) && lies_in(one, entry); };
     return !entry.path.starts_with("/undo") &&
-           !journal_.excuse(is_prolonged, "a folder stays longer in the trash after the clock was set back");
+           !journal_.excuse(is_prolonged(entry), "a folder stays longer in the trash after the clock was set back") &&
+           !journal_.excuse(left && std::ranges::any_of(*left, keeps_it),
+                            "a folder stays in the trash for one in it that stays longer");
   };
   protocol::FolderRequest request = folder_request(folder_op::ListTrash{}, "/");
   while (journal_.failure.empty()) {
@@ -293,10 +317,14 @@ Task<void> Undoer::check_expiry(Loop& loop, client::Filesystem& filesystem, Time
     if (due == page->entries.end()) {
       if (page->next.empty()) co_return;
       request.after = page->next;
-    } else if (loop.now() >= deadline) {
-      journal_.fail(due->path + " stays in the trash, although its time is over");
-    } else {
+    } else if (loop.now() < deadline) {
       co_await sleep_for(loop, 1s);
+    } else if (!left) {
+      Result<std::vector<protocol::TrashEntry>> all = co_await list_whole_trash(filesystem);
+      if (!all.ok()) co_return journal_.fail("the trash cannot be listed: " + all.error().message);
+      left = std::move(*all);
+    } else {
+      journal_.fail(due->path + " stays in the trash, although its time is over");
     }
   }
 }
