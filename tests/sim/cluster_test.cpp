@@ -229,6 +229,13 @@ TEST_CASE("a mirror's folder stays in the trash above one that was deleted while
   CHECK(outcome.excused.contains("a folder stays in the trash for one in it that stays longer"));
 }
 
+TEST_CASE("a restore shows strays that a truncate would have cut off if its worker had lived") {
+  const Outcome outcome = simulate(276876102002963);
+  CHECK(outcome.failure == "");
+  CHECK(outcome.met.has(Ingredient::KillWorker));
+  CHECK(outcome.met.has(Ingredient::AcceptOldMetadata));
+}
+
 TEST_CASE("an excuse that each seed needs is beyond its bound", "[excuses]") {
   CHECK(excuse_bound("ENOSPC", 25) < 25);
   CHECK(excuse_bound("a new one", 25) < excuse_bound("ENOSPC", 25));

@@ -47,6 +47,29 @@ TEST_CASE("only a restore may make a file as long as its dead writer wanted", "[
   CHECK_FALSE(allows(model, "aaaacccc", model.mark()));
 }
 
+TEST_CASE("only a truncate that has happened cuts off what a dead writer has left", "[oracle]") {
+  const bool has_happened = GENERATE(false, true);
+  const int attempts = GENERATE(1, 2);
+  CAPTURE(has_happened, attempts);
+  FileModel model(4);
+  model.write(0, "aaaa");
+  model.make_durable(model.mark());
+  model.write(4, "bbb");
+  model.lose_writer();
+  REQUIRE_FALSE(model.adopt_size(4));
+  model.make_durable(model.mark());
+  for (int attempt = 0; attempt < attempts; ++attempt) {
+    model.truncate(2);
+    model.lose_writer();
+    REQUIRE_FALSE(model.adopt_size(has_happened ? 2 : 4));
+    model.make_durable(model.mark());
+  }
+  CHECK_FALSE(allows(model, "aaaabbb", model.mark()));
+  model.show_strays();
+  CHECK(allows(model, "aaaabbb", model.mark()) == !has_happened);
+  CHECK_FALSE(allows(model, std::string_view("aaaabbb\0", 8), model.mark()));
+}
+
 TEST_CASE("the oracle allows what may be in doubt and nothing else", "[oracle]") {
   FileModel model(4);
   model.write(0, "aaaa");

@@ -74,6 +74,24 @@ std::optional<std::string> FileModel::adopt_size(std::uint64_t size) {
   if (size < least || size > most) return fmt::format("{} bytes, not {} to {}", size, least, most);
   sizes_[++last_] = size;
   if (size < most) strays_end_ = std::max(strays_end_, most);
+  // A truncate that was in doubt has left the strays of an earlier writer, unless the next size shows that it happened.
+  const auto has_happened = [this](Mark mark) {
+    const auto cut = sizes_.find(mark);
+    return is_certain_size(mark, size_settled_) ||
+           (std::next(cut)->second == cut->second && std::prev(cut)->second != cut->second);
+  };
+  for (auto cell = cells_.lower_bound(size / cell_size_); cell != cells_.end(); ++cell) {
+    std::size_t stored = 0;
+    for (const Change& change : cell->second.changes) {
+      const std::size_t end = change.begin + change.bytes.size();
+      if (change.bytes.find_first_not_of('\0') != std::string::npos)
+        stored = std::max(stored, end);
+      else if (end == cell_size_ && has_happened(change.mark))
+        stored = std::min(stored, change.begin);
+    }
+    const std::uint64_t stored_end = cell->first * cell_size_ + stored;
+    if (stored > 0 && stored_end > size) strays_end_ = std::max(strays_end_, stored_end);
+  }
   return std::nullopt;
 }
 
