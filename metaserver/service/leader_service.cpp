@@ -312,7 +312,10 @@ const CallTable& LeaderService::calls() const { return parts_->methods.calls(); 
 bool LeaderService::fence_enforced(std::uint64_t number) const {
   ClusterMap& map = parts_->leading.map;
   // A blank metaserver knows no dataserver, but those of its lost metadata may still take writes.
-  return map.watch() != nullptr && map.fence_enforced(number);
+  if (map.watch() == nullptr || !map.fence_enforced(number)) return false;
+  // Silence counts only because the next grant brings the fence along. No grant brings one that a restore has lost.
+  const Result<std::vector<protocol::Fence>> fences = parts_->leading.names.fences_above(number - 1);
+  return fences.ok() && !fences->empty();
 }
 
 }  // namespace mendfs::metaserver

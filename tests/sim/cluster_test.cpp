@@ -193,6 +193,12 @@ TEST_CASE("a rescue copy may lack the last fence when a new dataserver joins") {
   CHECK(outcome.met.has(Ingredient::Rescue));
 }
 
+TEST_CASE("the way back loses a fence that a dataserver has missed, and then that one is away") {
+  const Outcome outcome = simulate(276876102002884);
+  CHECK(outcome.failure == "");
+  CHECK((outcome.met.has(Ingredient::WayBack) && outcome.met.has(Ingredient::AcceptOldMetadata)));
+}
+
 TEST_CASE("a mount writes on although the restore has lost replica sets that it knows") {
   const Outcome outcome = simulate(539472771002420);
   CHECK(outcome.failure == "");

@@ -15,6 +15,7 @@
 #include "answers/cluster_status.h"
 #include "base/release.h"
 #include "client/base/prepared_write.h"
+#include "protocol/common/timing.h"
 #include "protocol/control/control_call.h"
 #include "protocol/control/known_cuts.h"
 #include "protocol/control/rescue.h"
@@ -432,6 +433,48 @@ TEST_CASE_METHOD(Lab, "a dataserver heeds no restore of a metaserver that it doe
   const Time begun = world.now();
   put("/second");
   CHECK(world.now() - begun < 500ms);
+}
+
+/// The metadata goes back to a time before its first fence, while dataserver 1 is away.
+struct LostFence : Lab {
+  /// Only that dataserver hears of the fence.
+  void lose_fence_known_to(Slot knower) {
+    run(world, filesystem->unmount(world.now() + 5s));
+    world.run_for(kPromised);
+    cluster.meta().kill();
+    const SimProcess::Backup backup = cluster.meta().back_up();
+    cluster.start(cluster.meta());
+    mount();
+    put("/second");
+    world.run_for(6s);
+    for (Slot slot = 0; slot < cluster.slot_count(); ++slot)
+      if (slot != knower) cluster.data(slot).kill();
+    filesystem.reset();
+    REQUIRE(world.run_until([&] { return fence_of(knower) == 1; }, 60s));
+    world.run_for(1s);
+    cluster.meta().kill();
+    cluster.meta().put_back(backup);
+    cluster.data(1).kill();
+    for (const Slot slot : {0u, 2u}) cluster.start(cluster.data(slot));
+    cluster.start(cluster.meta());
+    REQUIRE(world.run_until([&] { return cluster.meta_host()->serving(); }, 60s));
+    REQUIRE(ask("ring.accept_old_metadata").ok());
+  }
+  std::uint64_t fence_of(Slot slot) { return cluster.store(slot)->superblock().fence_number; }
+};
+
+TEST_CASE_METHOD(LostFence, "a fence that a restore has lost does not count as enforced", "[rescue]") {
+  lose_fence_known_to(0);
+  // Now dataserver 2 is silent too, and so no dataserver that lacks the fence has a grant.
+  cluster.data(2).kill();
+  world.run_for(timing::kFenceWait + 1s);
+  CHECK_FALSE(cluster.meta_host()->server().fence_enforced(1));
+
+  cluster.start(cluster.data(2));
+  mount();
+  filesystem.reset();
+  CHECK(world.run_until([&] { return cluster.meta_host()->server().fence_enforced(2); }, 60s));
+  CHECK(fence_of(2) == 2);
 }
 
 TEST_CASE("a new leader continues the rescue copies", "[rescue]") {

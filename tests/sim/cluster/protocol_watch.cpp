@@ -72,7 +72,8 @@ std::optional<Slot> ProtocolWatch::slot_of(ProcessId process) const {
 void ProtocolWatch::see_metaserver(std::size_t member) {
   Cluster::MetaHost* host = cluster_.meta_host(member);
   const std::uint64_t newest = invariants_.newest_fence();
-  if (host != nullptr && newest > 0 && host->server().fence_enforced(newest)) invariants_.see_enforced(newest);
+  if (host != nullptr && newest > invariants_.enforced() && host->server().fence_enforced(newest))
+    invariants_.see_enforced(newest);
   if (host == nullptr || !host->server().is_serving())
     serving_.erase(member);
   else if (serving_.insert(member).second && std::exchange(has_had_leader_, true))
