@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <set>
 
 #include "dataserver/rebuild/taken_lists.h"
 #include "protocol/common/timing.h"
@@ -83,9 +84,15 @@ bool apply_term(store::Superblock& superblock, const protocol::HeartbeatRequest&
 }
 
 bool apply_fences(store::Superblock& superblock, const protocol::HeartbeatRequest& request, HeartbeatEffects& effects) {
+  if (request.fences.empty()) return false;
+  const std::set<SessionId> known(superblock.fenced.begin(), superblock.fenced.end());
   for (const protocol::Fence& fence : request.fences) {
-    if (fence.number <= superblock.fence_number) continue;
-    superblock.fence_number = fence.number;
+    if (fence.number <= superblock.fence_number) {
+      // This store may have its number from metadata that a restore has given up, so the session decides. The first
+      // call of a start brings all fences, also old ones that were forgotten here and would push newer ones out.
+      if (known.contains(fence.session) || superblock.fence_number - fence.number >= kFencedMax / 2) continue;
+    }
+    superblock.fence_number = std::max(superblock.fence_number, fence.number);
     superblock.fenced.push_back(fence.session);
     effects.fenced.push_back(fence.session);
   }

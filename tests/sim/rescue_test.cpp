@@ -477,6 +477,23 @@ TEST_CASE_METHOD(LostFence, "a fence that a restore has lost does not count as e
   CHECK(fence_of(2) == 2);
 }
 
+TEST_CASE_METHOD(LostFence, "a dataserver learns a fence whose number it knows from lost metadata", "[rescue]") {
+  lose_fence_known_to(1);
+  mount();
+  filesystem.reset();
+  REQUIRE(world.run_until([&] { return fence_of(0) == 1; }, 60s));
+  const SessionId session = cluster.store(0)->superblock().fenced.back();
+
+  // runbook.md: "So when all are back, take the three steps above".
+  cluster.start(cluster.data(1));
+  cluster.meta().kill();
+  cluster.meta().disk().put("restore", "-\n");
+  cluster.start(cluster.meta());
+  REQUIRE(world.run_until([&] { return cluster.healthy(); }, 120s));
+  REQUIRE(cluster.meta_host()->server().fence_enforced(1));
+  CHECK(std::ranges::count(cluster.store(1)->superblock().fenced, session) == 1);
+}
+
 TEST_CASE("a new leader continues the rescue copies", "[rescue]") {
   Lab lab(Seats(3), GENERATE(1, 3));
   const Names before = lab.all_files(".export");

@@ -216,6 +216,20 @@ TEST_CASE("fences are taken once, in order", "[adoption]") {
   CHECK(superblock.fenced.size() == 3);
 }
 
+TEST_CASE("a fence with an old number is taken if its session is new, unless it may have been forgotten",
+          "[adoption]") {
+  store::Superblock superblock = adopted();
+  protocol::HeartbeatRequest request = heartbeat();
+  request.fences = {{5000, {1, 1}}};
+  apply_heartbeat(superblock, request, kStart);
+  request.fences = {{7, {2, 2}}, {4999, {3, 3}}};
+  const HeartbeatEffects effects = apply_heartbeat(superblock, request, kStart);
+  CHECK(effects.fenced == std::vector<SessionId>{{3, 3}});
+  CHECK(effects.save);
+  CHECK(superblock.fence_number == 5000);
+  CHECK(apply_heartbeat(superblock, request, kStart).fenced.empty());
+}
+
 TEST_CASE("how far the metadata has come only rises, and no heartbeat waits for its save", "[adoption]") {
   store::Superblock superblock = adopted();
   protocol::HeartbeatRequest request = heartbeat();
