@@ -1,5 +1,6 @@
 #include "metaserver/cluster/heartbeats.h"
 
+#include <algorithm>
 #include <optional>
 #include <utility>
 
@@ -120,7 +121,8 @@ Task<bool> Heartbeats::call_once(Slot slot) {
   if (settled != settled_.end() && settled->second == made_on) co_return co_await call_short(slot);
   settled_.erase(slot);
   Result<protocol::HeartbeatRequest> request = make_heartbeat(slot);
-  if (!request.ok()) co_return false;
+  const Result<TimeMark> newest = leading_.names.time_mark(Duration::zero());
+  if (!request.ok() || !newest.ok()) co_return false;
   const bool is_first_call = !leading_.map.watch()->view(slot).last;
   protocol::HeartbeatRequest sent = *request;
   Result<protocol::HeartbeatReply> reply =
@@ -130,6 +132,8 @@ Task<bool> Heartbeats::call_once(Slot slot) {
     if (reply.code() == ErrorCode::Stale) co_return co_await win_over_(slot);
     co_return false;
   }
+  // A higher number is from metadata that was lost. It says nothing of the fences that will get such numbers here.
+  reply->fence_synced = std::min(reply->fence_synced, newest->fence);
   (void)record_reply(slot, std::move(*reply));
   if (is_first_call) stale_.compare_with_told(slot, leading_.map.watch()->view(slot).last->durable_index);
   co_return co_await handle_heartbeat(slot, &*request, std::move(made_on));
@@ -148,7 +152,11 @@ Task<bool> Heartbeats::call_short(Slot slot) {
                                                 .heard_clock = view.last->clock};
   Result<protocol::HeartbeatReply> reply =
       co_await calls_.call<protocol::ShortHeartbeatRequest>(slot, request, timing::kHeartbeatTimeout);
-  if (reply.ok()) co_return record_reply(slot, std::move(*reply));
+  if (reply.ok()) {
+    // This call has brought no fence.
+    reply->fence_synced = std::min(reply->fence_synced, leading_.map.watch()->fence_known(slot));
+    co_return record_reply(slot, std::move(*reply));
+  }
   settled_.erase(slot);
   const bool is_refusal = reply.code() != ErrorCode::Unavailable && reply.code() != ErrorCode::OutcomeUnknown;
   if (!is_refusal) record_silence(slot, reply.error());

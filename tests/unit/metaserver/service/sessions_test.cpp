@@ -51,6 +51,16 @@ TEST_CASE("a session that renews lives on; one that does not is refused and fenc
   }
 }
 
+TEST_CASE("a dataserver that knows higher fences from lost metadata is told of new ones", "[sessions]") {
+  const auto cluster = mounted_cluster();
+  REQUIRE(cluster);
+  cluster->node(1).store().fence = 5;
+  REQUIRE(cluster->mount(kSessionB, {}).ok());
+  cluster->live(kSessionA, 14s);
+  REQUIRE(cluster->node(1).fences.size() == 1);
+  CHECK(cluster->node(1).fences[0].session == kSessionB);
+}
+
 TEST_CASE("a restart gives every session a full lease", "[sessions]") {
   const auto cluster = mounted_cluster();
   REQUIRE(cluster);
