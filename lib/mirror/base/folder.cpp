@@ -218,7 +218,7 @@ Task<Result<Snapshot>> Folder::take(std::string name) {
     MENDFS_CO_TRY(std::optional<SnapshotInfo> info, co_await find_own(name));
     if (info && !info->is_pending) co_return co_await look_into(std::move(*info));
     if (info) {
-      why.message = "it is still pending: mend status says why";
+      why = Error{ErrorCode::Unavailable, "it is still pending: mend status says why"};
     } else {
       protocol::FolderOperation create = folder_op::CreateSnapshot{name};
       const Result<protocol::FolderReply> made = co_await ask(std::move(create));
