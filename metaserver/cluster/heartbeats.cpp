@@ -134,6 +134,8 @@ Task<bool> Heartbeats::call_once(Slot slot) {
   }
   // A higher number is from metadata that was lost. It says nothing of the fences that will get such numbers here.
   reply->fence_synced = std::min(reply->fence_synced, newest->fence);
+  // It may have started with an emptied or older store. The next call brings all fences, and only that grants writes.
+  if (!is_first_call && reply->start_id != request->heard_start) reply->fence_synced = 0;
   (void)record_reply(slot, std::move(*reply));
   if (is_first_call) stale_.compare_with_told(slot, leading_.map.watch()->view(slot).last->durable_index);
   co_return co_await handle_heartbeat(slot, &*request, std::move(made_on));

@@ -61,6 +61,20 @@ TEST_CASE("a dataserver that knows higher fences from lost metadata is told of n
   CHECK(cluster->node(1).fences[0].session == kSessionB);
 }
 
+TEST_CASE("a wiped dataserver is told of all fences, also if one was made while it was down", "[sessions]") {
+  const auto cluster = mounted_cluster();
+  REQUIRE(cluster);
+  REQUIRE(cluster->mount(kSessionB, {}).ok());
+  cluster->live(kSessionA, 14s);
+  cluster->kill_node(1);
+  cluster->world().run_for(14s);
+  REQUIRE(cluster->node(0).fences.size() == 2);
+  cluster->store(1) = Cluster::blank_store(1, 3);
+  cluster->start_node(1);
+  REQUIRE(cluster->world().run_until([&] { return cluster->node(1).last_grant != Time{}; }, 5s));
+  CHECK(std::ranges::count(cluster->node(1).fences, kSessionB, &protocol::Fence::session) == 1);
+}
+
 TEST_CASE("a restart gives every session a full lease", "[sessions]") {
   const auto cluster = mounted_cluster();
   REQUIRE(cluster);
