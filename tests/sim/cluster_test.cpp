@@ -205,8 +205,8 @@ TEST_CASE("a mount writes on although the restore has lost replica sets that it 
   CHECK(outcome.met.has(Ingredient::RescueAmidFaults));
 }
 
-TEST_CASE("all disks fill up between the last look at the rescue copies and the loss") {
-  const Outcome outcome = simulate(539472771000661);
+TEST_CASE("a seed whose disks are all full goes without a rescue copy") {
+  const Outcome outcome = simulate(276876102000463);
   CHECK(outcome.failure == "");
   CHECK(outcome.excused.contains("no disk has room for a rescue copy"));
 }
