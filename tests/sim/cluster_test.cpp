@@ -242,6 +242,12 @@ TEST_CASE("a restore shows strays that a truncate would have cut off if its work
   CHECK(outcome.met.has(Ingredient::AcceptOldMetadata));
 }
 
+TEST_CASE("a second writer dies in a file that has the strays of the first") {
+  const Outcome outcome = simulate(105331279000275);
+  CHECK(outcome.failure == "");
+  CHECK(outcome.excused.contains("a dead writer's last size is not found"));
+}
+
 TEST_CASE("an excuse that each seed needs is beyond its bound", "[excuses]") {
   CHECK(excuse_bound("ENOSPC", 25) < 25);
   CHECK(excuse_bound("a new one", 25) < excuse_bound("ENOSPC", 25));

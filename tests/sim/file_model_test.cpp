@@ -47,6 +47,21 @@ TEST_CASE("only a restore may make a file as long as its dead writer wanted", "[
   CHECK_FALSE(allows(model, "aaaacccc", model.mark()));
 }
 
+TEST_CASE("a file may have strays from a short size until the next truncate", "[oracle]") {
+  const std::uint64_t found = GENERATE(0U, 4U);
+  FileModel model(4);
+  model.write(0, "aaaa");
+  model.lose_writer();
+  REQUIRE_FALSE(model.adopt_size(found));
+  model.write(0, "bbbbbbbb");
+  model.make_durable(model.mark());
+  CHECK(model.may_have_strays() == (found == 0));
+  model.truncate(8);
+  CHECK(model.may_have_strays() == (found == 0));
+  model.settle_size(model.mark());
+  CHECK_FALSE(model.may_have_strays());
+}
+
 TEST_CASE("only a truncate that has happened cuts off what a dead writer has left", "[oracle]") {
   const bool has_happened = GENERATE(false, true);
   const int attempts = GENERATE(1, 2);

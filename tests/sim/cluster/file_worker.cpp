@@ -42,7 +42,9 @@ std::vector<Journal::File*> FileWorker::die(bool all_delivered) {
       file.model.settle_bytes(file.model.mark());
       file.model.change_writer();
       // A power cut of the metaserver may have taken a truncate that made it longer: no data tells of that.
-      file.size_untold = !file.size_in_doubt && !file.growth_in_doubt && !file.model.has_untold_gap();
+      // fault-model.md: if bytes lay beyond a gap, "the next writer that is killed" leaves the size that it reported.
+      file.size_untold =
+          !file.size_in_doubt && !file.growth_in_doubt && !file.model.has_untold_gap() && !file.model.may_have_strays();
     } else if (may_have_given_up(mine)) {
       file.model.give_up();
     } else {

@@ -29,6 +29,7 @@ void FileModel::write(std::uint64_t offset, std::string_view bytes) {
 void FileModel::truncate(std::uint64_t size) {
   ++last_;
   sizes_[last_] = size;
+  last_truncate_ = last_;
   strays_end_ = std::min(strays_end_, size);
   for (auto cell = cells_.lower_bound(size / cell_size_); cell != cells_.end(); ++cell) {
     const std::size_t keep = size - std::min(size, cell->first * cell_size_);
@@ -92,7 +93,12 @@ std::optional<std::string> FileModel::adopt_size(std::uint64_t size) {
     const std::uint64_t stored_end = cell->first * cell_size_ + stored;
     if (stored > 0 && stored_end > size) strays_end_ = std::max(strays_end_, stored_end);
   }
+  if (strays_end_ > size) last_strays_ = last_;
   return std::nullopt;
+}
+
+bool FileModel::may_have_strays() const {
+  return last_strays_ != 0 && (last_truncate_ < last_strays_ || !is_certain_size(last_truncate_, size_settled_));
 }
 
 void FileModel::forget_after(Mark mark) {

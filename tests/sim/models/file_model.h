@@ -81,6 +81,8 @@ class FileModel {
   bool has_untold_gap() const { return last_gap_ > size_settled_; }
   /// After lose_writer(): the size was found to be this. Otherwise a sentence.
   std::optional<std::string> adopt_size(std::uint64_t size);
+  /// Bytes may lie beyond a size that was adopted, and no truncate has cut them off. A dead writer's size stays then.
+  bool may_have_strays() const;
 
   /// fault-model.md, "Known to be wrong": bytes beyond a size that was adopted may show again "after a restore".
   void show_strays() { shown_end_ = std::max(shown_end_, strays_end_ > size() ? strays_end_ : 0); }
@@ -147,6 +149,8 @@ class FileModel {
   Mark others_until_ = 0;  // changes up to it were made by writers that are dead: no fsync speaks of them
   std::vector<Lost> lost_;
   Mark last_gap_ = 0;
+  Mark last_truncate_ = 0;
+  Mark last_strays_ = 0;
   std::uint64_t strays_end_ = 0;
   std::uint64_t shown_end_ = 0;  // of them
   mutable Counts counts_;
