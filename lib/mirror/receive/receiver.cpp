@@ -114,10 +114,23 @@ Task<Result<std::string>> Receiver::return_to(std::optional<Snapshot> base, bool
     MENDFS_CO_TRY_VOID(co_await empty_directory(folder_, folder_.inode(), Removal::ToTrash));
     co_return std::string();
   }
-  MENDFS_CO_TRY_VOID(co_await roll_back(folder_, std::move(present), std::move(*base), Purpose::Replace));
+  MENDFS_CO_TRY(const RolledBack done, co_await roll_back(folder_, std::move(present), *base, Purpose::Replace));
+  MENDFS_CO_TRY(const bool is_taken, co_await take_own_base(base->top, done.sum));
+  if (is_taken) co_return std::string(kOwnBaseName);
+  co_return refusal(folder_,
+                    "somebody changed it while it was replaced. With --force, it is saved in a snapshot and then "
+                    "replaced again");
+}
+
+Task<Result<bool>> Receiver::take_own_base(InodeNumber base, std::uint64_t sum) {
   MENDFS_CO_TRY_VOID(co_await folder_.drop(kOwnBaseName));
+  // This also waits for the rollback's closes. In the snapshot, a file that is still open would get another mtime.
+  MENDFS_CO_TRY(const bool is_right, co_await has_sum(folder_, base, folder_.inode(), sum));
+  if (!is_right) co_return false;
   MENDFS_CO_TRY(const Snapshot own, co_await folder_.take(kOwnBaseName));
-  co_return own.name;
+  MENDFS_CO_TRY(const bool is_still_right, co_await has_sum(folder_, base, own.top, sum));
+  if (!is_still_right) MENDFS_CO_TRY_VOID(co_await folder_.drop(kOwnBaseName));
+  co_return is_still_right;
 }
 
 Task<Result<ProgressNote>> Receiver::prepare(Head head, std::vector<Snapshot> all, Report& report) {

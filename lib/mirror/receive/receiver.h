@@ -37,6 +37,8 @@ class Receiver {
   Task<Result<std::string>> return_to(std::optional<Snapshot> base, bool is_given_up, Report& report);
   /// Returns the note of an interrupted run, if this one can go on with it.
   Task<Result<std::optional<ProgressNote>>> find_begun();
+  /// After a rollback to `base`. Returns false, and leaves no snapshot, if somebody else has changed the folder too.
+  Task<Result<bool>> take_own_base(InodeNumber base, std::uint64_t sum);
   /// From the first change of the folder to the note that all is applied.
   Task<Result<void>> apply_stream(Applier& applier, ProgressNote& note);
   /// Returns the error for the user.

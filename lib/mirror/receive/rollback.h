@@ -11,6 +11,7 @@ namespace mendfs::mirror {
 struct RolledBack {
   std::uint64_t copied_size = 0;          // of files that could not be cloned
   std::uint64_t other_setting_count = 0;  // of files that are kept in another way than their folders say
+  std::uint64_t sum = 0;                  // of what still differs from the snapshot, as Applier::Done::sum
   Report report;
 };
 
