@@ -95,8 +95,10 @@ Task<Result<void>> FileBuilder::put(FileState state, MaybeFile from, bool is_sam
   after_ = state;
   if (is_same && live_ && (is_linked_ ? live_->origin == from->origin : have_same_bytes(*live_, *from))) {
     inode_ = live_->origin;
-    present_ = state_of(*live_);
-    if (!is_linked_ && site_.purpose == Purpose::Receive) reused_ = std::move(live_);
+    // Its first name has set the state, unless a power cut took that. To set it again would hide a write since.
+    const bool is_unwritten = is_unfinished(live_->attributes) || (before_ && have_same_bytes(*live_, *before_));
+    present_ = is_linked_ && !is_unwritten ? std::move(state) : state_of(*live_);
+    if (!is_linked_ && site_.purpose != Purpose::RollBack) guarded_ = std::move(live_);
     live_.reset();
     co_return Result<void>();
   }
@@ -223,7 +225,8 @@ Task<Result<void>> FileBuilder::end_writing() {
   // A dead writer's file keeps its mtime only if that was its last change. Else the next run takes it for another's.
   close();
   MENDFS_CO_TRY(SeenFile file, co_await see_inode(files(), inode_));
-  MENDFS_CO_TRY_VOID(co_await see_when_closed(folder_, std::move(file)));
+  MENDFS_CO_TRY(SeenFile closed, co_await see_when_closed(folder_, std::move(file)));
+  if (gets_mode_early(*after_) && site_.purpose != Purpose::RollBack) guarded_ = std::move(closed);
   co_return Result<void>();
 }
 
@@ -231,9 +234,9 @@ Task<Result<void>> FileBuilder::complete() {
   if (!handle_ && present_ == *after_) co_return Result<void>();
   if (handle_) MENDFS_CO_TRY_VOID(co_await end_writing());
   MENDFS_CO_TRY_VOID(co_await set_state(files(), inode_, present_, *after_));
-  if (!reused_) co_return Result<void>();
+  if (!guarded_) co_return Result<void>();
   // The mtime that was just set would hide a write from the last check of the tree.
-  co_return co_await check_unwritten(folder_, std::move(*reused_));
+  co_return co_await check_unwritten(folder_, std::move(*guarded_));
 }
 
 Task<Result<void>> FileBuilder::finish() {

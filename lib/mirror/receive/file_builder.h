@@ -85,8 +85,8 @@ class FileBuilder {
   Folder& folder_;
   const Site site_;
   const Entry entry_;
-  MaybeFile live_;    // what has the name, unless that is inode_
-  MaybeFile reused_;  // inode_ as it was found, if only its attributes change
+  MaybeFile live_;     // what has the name, unless that is inode_
+  MaybeFile guarded_;  // inode_ with its last bytes, if others may write it before its mtime is set
   MaybeFile before_;
   MaybeFile base_;
   Lack lack_ = Lack::None;

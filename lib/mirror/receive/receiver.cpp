@@ -92,7 +92,8 @@ Task<Result<Offer>> Receiver::offer() {
   co_return offer;
 }
 
-Task<Result<std::string>> Receiver::return_to(std::optional<Snapshot> base, bool is_given_up, Report& report) {
+Task<Result<std::string>> Receiver::return_to(std::optional<Snapshot> base, bool is_given_up, Report& report,
+                                              PathSet& lacking) {
   MENDFS_CO_TRY(const std::optional<std::string> changed, co_await find_change(folder_, base ? base->top : 0));
   if (!changed) co_return base ? base->name : std::string();
   if (!is_given_up && !wishes_.force) {
@@ -116,6 +117,7 @@ Task<Result<std::string>> Receiver::return_to(std::optional<Snapshot> base, bool
   }
   MENDFS_CO_TRY(const RolledBack done, co_await roll_back(folder_, std::move(present), *base, Purpose::Replace));
   MENDFS_CO_TRY(const bool is_taken, co_await take_own_base(base->top, done.sum));
+  lacking.add_all(done.lacking.paths());
   if (is_taken) co_return std::string(kOwnBaseName);
   co_return refusal(folder_,
                     "somebody changed it while it was replaced. With --force, it is saved in a snapshot and then "
@@ -153,17 +155,19 @@ Task<Result<ProgressNote>> Receiver::prepare(Head head, std::vector<Snapshot> al
     const PathSet whole(head.whole);
     for (const std::string& path : base != nullptr ? base->lacking() : std::vector<std::string>())
       if (!whole.contains(path)) lacking.add(path);
-    note.arrival = {head.key, head.name, head.time, false, 0, lacking.paths()};
     note.base = head.base;
     note.whole = whole.paths();
     if (is_begun) {
       note.base_name = begun_->base_name;
+      // Only the note knows what the rollback could not bring back.
+      if (note.base_name == kOwnBaseName) lacking.add_all(begun_->arrival.lacking);
     } else {
       std::optional<Snapshot> wanted = base != nullptr ? std::optional(*base) : std::nullopt;
       // The source has lost the snapshot that was begun, and nobody else has changed the folder.
       const bool is_given_up = begun_ && begun_->base == head.base && is_same_folder(begun_->arrival.key, head.key);
-      MENDFS_CO_TRY(note.base_name, co_await return_to(std::move(wanted), is_given_up, report));
+      MENDFS_CO_TRY(note.base_name, co_await return_to(std::move(wanted), is_given_up, report, lacking));
     }
+    note.arrival = {head.key, head.name, head.time, false, 0, lacking.paths()};
   }
   note.arrival.is_mirrored = source_ == Source::Mirror;
   // A run by hand does not end a timer.

@@ -33,8 +33,8 @@ class Receiver {
   /// Makes the folder ready, and returns the note to go on with.
   Task<Result<ProgressNote>> prepare(Head head, std::vector<Snapshot> all, Report& report);
   /// Returns the name of a snapshot that the folder is like now, with the content of `base`. `is_given_up`: all that
-  /// differs is of an interrupted run.
-  Task<Result<std::string>> return_to(std::optional<Snapshot> base, bool is_given_up, Report& report);
+  /// differs is of an interrupted run. Files that could not be brought back are added to `lacking`.
+  Task<Result<std::string>> return_to(std::optional<Snapshot> base, bool is_given_up, Report& report, PathSet& lacking);
   /// Returns the note of an interrupted run, if this one can go on with it.
   Task<Result<std::optional<ProgressNote>>> find_begun();
   /// After a rollback to `base`. Returns false, and leaves no snapshot, if somebody else has changed the folder too.

@@ -70,7 +70,8 @@ Task<Result<RolledBack>> roll_back(Folder& folder, Snapshot present, Snapshot to
   Applier::Done& done = applier.done();
   MENDFS_CO_TRY_VOID(co_await set_mtime(folder.files(), folder.inode(), done.top_mtime));
   MENDFS_CO_TRY_VOID(co_await folder.files().sync_all());
-  co_return RolledBack{done.copied_size, done.other_setting_count, done.sum, std::move(done.report)};
+  co_return RolledBack{done.copied_size, done.other_setting_count, done.sum, std::move(done.lacking),
+                       std::move(done.report)};
 }
 
 }  // namespace mendfs::mirror

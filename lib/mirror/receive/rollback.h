@@ -4,6 +4,7 @@
 #include <cstdint>
 
 #include "mirror/base/folder.h"
+#include "mirror/base/paths.h"
 #include "mirror/receive/file_builder.h"
 
 namespace mendfs::mirror {
@@ -12,6 +13,7 @@ struct RolledBack {
   std::uint64_t copied_size = 0;          // of files that could not be cloned
   std::uint64_t other_setting_count = 0;  // of files that are kept in another way than their folders say
   std::uint64_t sum = 0;                  // of what still differs from the snapshot, as Applier::Done::sum
+  PathSet lacking = {};                   // files that could not be brought back
   Report report;
 };
 

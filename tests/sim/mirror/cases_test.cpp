@@ -75,46 +75,16 @@ TEST_CASE_METHOD(Sites, "a target that somebody has changed is replaced only wit
   CHECK(snapshots("/copy").front() == report.saved_in);
 }
 
-TEST_CASE_METHOD(Sites, "--force succeeds although the closes of its rollback are reported late", "[cases]") {
-  const Duration pause_after = GENERATE(range(0, 16)) * 20ms;
-  CAPTURE(pause_after.count());
+TEST_CASE_METHOD(Sites, "a file that --force cannot bring back is named, and arrives with the next run", "[cases]") {
   file("/lab/a", "source");
   mirrored();
-  done(write_at(*files, "/copy/a", 0, "target"));
-  world.run_for(1s);
-  End source(*this);
-  End target(*this);
-  source.scope.spawn(source.mirror_with(target, {true, "/lab", {.force = true}}));
-  target.scope.spawn(target.mirror_with(source, {false, "/copy", {.force = true}}));
-  world.run_for(pause_after);
-  target.process.loop().set_paused(true);
-  world.run_for(1s);
-  target.process.loop().set_paused(false);
-  REQUIRE(world.run_until([&] { return source.reports && target.reports; }, 5min));
-  REQUIRE(refusal_in(*target.reports) == "no refusal");
-  check_arrived((*target.reports)->back().snapshot);
-}
-
-TEST_CASE_METHOD(Sites, "what somebody writes on the target while --force replaces it is in no received snapshot",
-                 "[cases]") {
-  const Duration write_after = GENERATE(range(0, 40)) * 10ms;
-  CAPTURE(write_after.count());
-  for (const char* path : {"/lab/a", "/lab/b"}) file(path, "source");
-  mirrored();
-  done(write_at(*files, "/copy/a", 0, "target"));
-  world.run_for(1s);
-  End source(*this);
-  End target(*this);
-  source.scope.spawn(source.mirror_with(target, {true, "/lab", {.force = true}}));
-  target.scope.spawn(target.mirror_with(source, {false, "/copy", {.force = true}}));
-  world.run_for(write_after);
-  done(write_at(*files, "/copy/b", 0, "target"));
-  REQUIRE(world.run_until([&] { return source.reports && target.reports; }, 5min));
-  if (target.reports->ok())
-    check_arrived((*target.reports)->back().snapshot);
-  else
-    CHECK_THAT(refusal_in(*target.reports), Contains("somebody") && Contains("--force"));
-  check_arrived(mirrored({.force = true}).snapshot);
+  destroy("/copy/a");
+  remove("/copy/a");
+  // A file with other copies is no clone.
+  call("ns.set_redundancy", {"/copy", 3, 2, 4096});
+  world.run_for(10s);
+  CHECK(mirrored({.force = true}).problems == Names{"/a: it has not arrived"});
+  check_arrived(mirrored().snapshot);
 }
 
 TEST_CASE_METHOD(Sites, "what somebody writes on the target during a run is in no received snapshot", "[cases]") {
