@@ -248,6 +248,12 @@ TEST_CASE("a second writer dies in a file that has the strays of the first") {
   CHECK(outcome.excused.contains("a dead writer's last size is not found"));
 }
 
+TEST_CASE("a forced mirror succeeds although the closes of its rollback are reported late") {
+  const Outcome outcome = simulate(105331279007794);
+  CHECK(outcome.failure == "");
+  CHECK((outcome.met.has(Ingredient::Mirrors) && outcome.met.has(Ingredient::Restore)));
+}
+
 TEST_CASE("an excuse that each seed needs is beyond its bound", "[excuses]") {
   CHECK(excuse_bound("ENOSPC", 25) < 25);
   CHECK(excuse_bound("a new one", 25) < excuse_bound("ENOSPC", 25));

@@ -85,10 +85,6 @@ constexpr auto kNothing = [](auto...) {};
 
 }  // namespace
 
-TEST_CASE_METHOD(Pauses, "--force succeeds however late the closes of its rollback are reported", "[pauses]") {
-  for_each_pause({.force = true}, kNothing, [&] { done(write_at(*files, to_ + "/a", 0, "target")); }, kNothing);
-}
-
 TEST_CASE_METHOD(Pauses, "no write gets into a snapshot while --force replaces its folder", "[pauses]") {
   for_each_pause({.force = true}, kNothing, [&] { chmod(to_ + "/a"); }, [&] { write_if_finished("/a"); });
   CHECK(refused_count_ > 0);
