@@ -254,6 +254,12 @@ TEST_CASE("a forced mirror succeeds although the closes of its rollback are repo
   CHECK((outcome.met.has(Ingredient::Mirrors) && outcome.met.has(Ingredient::Restore)));
 }
 
+TEST_CASE("a clone is refused just after a new worker has waited for dataservers that have left") {
+  const Outcome outcome = simulate(864282787001161);
+  CHECK(outcome.failure == "");
+  CHECK(outcome.excused.contains("a clone is refused"));
+}
+
 TEST_CASE("an excuse that each seed needs is beyond its bound", "[excuses]") {
   CHECK(excuse_bound("ENOSPC", 25) < 25);
   CHECK(excuse_bound("a new one", 25) < excuse_bound("ENOSPC", 25));
