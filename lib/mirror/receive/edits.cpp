@@ -52,11 +52,14 @@ Task<Result<void>> set_state(client::Filesystem& files, InodeNumber inode, FileS
   // A new owner takes capabilities away, so they come after it. An ACL sets the mode, and whatever has a mode must have
   // its mtime (guard.h).
   const auto is_capability = [](const protocol::Xattr& one) { return one.name == protocol::kCapabilityName; };
+  protocol::Attributes early;
   if (gets_mode_early(wanted)) {
-    MENDFS_CO_TRY_VOID(co_await files.set_attributes(rest));
+    MENDFS_CO_TRY(early, co_await files.set_attributes(rest));
     // A directory keeps them, so one that is not wanted must still be removed.
     if (rest.uid && std::ranges::any_of(wanted.xattrs, is_capability)) std::erase_if(present.xattrs, is_capability);
     rest.uid = rest.gid = std::nullopt;
+    // Its owner can write it from now on. To set the mtime again would hide that.
+    rest.atime = rest.mtime = std::nullopt;
   }
   for (const protocol::Xattr& old : present.xattrs) {
     if (std::ranges::count(wanted.xattrs, old) > 0) continue;
@@ -71,7 +74,9 @@ Task<Result<void>> set_state(client::Filesystem& files, InodeNumber inode, FileS
     request.value = std::move(xattr.value);
     MENDFS_CO_TRY_VOID(co_await files.set_xattr(std::move(request)));
   }
-  MENDFS_CO_TRY_VOID(co_await files.set_attributes(rest));
+  MENDFS_CO_TRY(const protocol::Attributes last, co_await files.set_attributes(rest));
+  // A power cut has taken the early call.
+  if (last.mtime_set_at < early.mtime_set_at) co_return co_await set_mtime(files, inode, wanted.mtime);
   co_return Result<void>();
 }
 

@@ -96,9 +96,10 @@ Task<Result<void>> FileBuilder::put(FileState state, MaybeFile from, bool is_sam
   if (is_same && live_ && (is_linked_ ? live_->origin == from->origin : have_same_bytes(*live_, *from))) {
     inode_ = live_->origin;
     // Its first name has set the state, unless a power cut took that. To set it again would hide a write since.
-    const bool is_unwritten = is_unfinished(live_->attributes) || (before_ && have_same_bytes(*live_, *before_));
-    present_ = is_linked_ && !is_unwritten ? std::move(state) : state_of(*live_);
-    if (!is_linked_ && site_.purpose != Purpose::RollBack) guarded_ = std::move(live_);
+    const bool is_old = before_ && have_same_bytes(*live_, *before_);
+    const bool lacks_mode = is_unfinished(live_->attributes) && ((state.mode & ALLPERMS) != 0 || state.uid != 0);
+    present_ = is_linked_ && !is_old && !lacks_mode ? std::move(state) : state_of(*live_);
+    if ((!is_linked_ || is_old) && site_.purpose != Purpose::RollBack) guarded_ = std::move(live_);
     live_.reset();
     co_return Result<void>();
   }
@@ -208,7 +209,8 @@ Task<Result<void>> FileBuilder::put_older_version() {
   const MaybeFile older = base_ ? base_ : before_;
   if (older && as_directory(older) == 0) {
     const FileState state = state_of(*older);
-    const Result<void> made = co_await put(state, older, true, state.size);
+    // The stream may change the file under another of its names.
+    const Result<void> made = co_await put(state, older, older->attributes.link_count == 1, state.size);
     if (made.ok()) co_return co_await complete();
     if (made.code() != ErrorCode::Io) co_return made;
   }
@@ -225,8 +227,7 @@ Task<Result<void>> FileBuilder::end_writing() {
   // A dead writer's file keeps its mtime only if that was its last change. Else the next run takes it for another's.
   close();
   MENDFS_CO_TRY(SeenFile file, co_await see_inode(files(), inode_));
-  MENDFS_CO_TRY(SeenFile closed, co_await see_when_closed(folder_, std::move(file)));
-  if (gets_mode_early(*after_) && site_.purpose != Purpose::RollBack) guarded_ = std::move(closed);
+  MENDFS_CO_TRY_VOID(co_await see_when_closed(folder_, std::move(file)));
   co_return Result<void>();
 }
 

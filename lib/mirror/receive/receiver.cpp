@@ -22,6 +22,7 @@ constexpr Duration kSaveProgressEvery = std::chrono::seconds(4);
 constexpr std::ptrdiff_t kTargetSnapshotsMax = 250;
 /// A rollback makes new inodes. So the run after it is measured against a snapshot of its own.
 constexpr const char* kOwnBaseName = "mend-base";
+constexpr const char* kNotArrived = ": it has not arrived";
 
 std::string links_name_of(const SnapshotKey& key) { return fmt::format(".mend-links-{:x}", key.id); }
 
@@ -182,8 +183,12 @@ Task<Result<Report>> Receiver::receive(Head head) {
   Applier::Done done;
   done.report.snapshot = head.name;
   MENDFS_CO_TRY(const std::vector<Snapshot> all, co_await folder_.snapshots());
-  done.report.was_there = with_key(all, head.key) != nullptr;
-  if (done.report.was_there) co_return std::move(done.report);
+  if (const Snapshot* const there = with_key(all, head.key)) {
+    done.report.was_there = true;
+    // The run that brought it may have died before it could say so.
+    for (const std::string& path : there->lacking()) done.report.add_problem(path, kNotArrived);
+    co_return std::move(done.report);
+  }
   MENDFS_CO_TRY(ProgressNote note, co_await prepare(head, all, done.report));
   Applier::Options options;
   MENDFS_CO_TRY(options.base, co_await top_of(note.base_name));
@@ -201,7 +206,7 @@ Task<Result<Report>> Receiver::receive(Head head) {
   }
   Report& report = applier.done().report;
   if (report.problem_count == 0)
-    for (const std::string& path : note.arrival.lacking) report.add_problem(path, ": it has not arrived");
+    for (const std::string& path : note.arrival.lacking) report.add_problem(path, kNotArrived);
   MENDFS_CO_TRY_VOID(co_await finish(std::move(note)));
   co_return std::move(report);
 }

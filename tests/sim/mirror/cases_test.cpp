@@ -352,6 +352,42 @@ TEST_CASE_METHOD(Sites, "a file that cannot be read keeps its older version, and
   check_arrived(report.snapshot);
 }
 
+TEST_CASE_METHOD(Sites, "the older version of a file that cannot be read does not change with its other name",
+                 "[cases]") {
+  const std::string lacking = GENERATE("/a", "/b");
+  const std::string other = lacking == "/a" ? "/b" : "/a";
+  const std::string path = "/lab" + lacking + "/file";
+  for (const char* name : {"/lab/a", "/lab/b"}) folder(name);
+  protocol::SetAttributesRequest chmod;
+  chmod.inode = file(path, "older");
+  chmod.mode = 0600;
+  done(mirror::link_as(*files, chmod.inode, done(find_path(*files, "/lab" + other)).inode, "file"));
+  mirrored();
+  remove(path);
+  file(path, "newer");
+  destroy(path);
+  done(files->set_attributes(chmod));
+  // One of these arrives between the two names, so the first is done before the second begins.
+  for (const char* large : {"/lab/a/large", "/lab/b/large"}) {
+    file(large, "");
+    done(write_at(*files, large, 0, std::string(3'000'000, 'n')));
+  }
+  for (int i = 0; i < 2; ++i) {
+    CHECK(mirrored().problems == Names{lacking + "/file: its source cannot be read"});
+    CHECK(read("/copy" + lacking + "/file") == "older");
+    CHECK((done(find_path(*files, "/copy" + other + "/file")).mode & ALLPERMS) == 0600);
+  }
+}
+
+TEST_CASE_METHOD(Sites, "a stream that is there already names the files that it lacks", "[cases]") {
+  file("/lab/a", "source");
+  destroy("/lab/a");
+  take("monday");
+  const std::string stream = stream_of("monday");
+  CHECK(receive(stream)->problems == Names{"/a: its source cannot be read"});
+  CHECK(receive(stream)->problems == Names{"/a: it has not arrived"});
+}
+
 TEST_CASE_METHOD(Sites, "an interrupted run does not go on over what people have written since", "[cases]") {
   for (int i = 0; i < 20; ++i) file("/lab/" + std::to_string(i), "old");
   mirrored();

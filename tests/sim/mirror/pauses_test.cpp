@@ -48,8 +48,9 @@ struct Pauses : Sites {
       change();
       world.run_for(1s);
       is_written_ = false;
-      const std::optional<Reports> reports = mirror_with_pause(wishes, count, meanwhile);
+      std::optional<Reports> reports = mirror_with_pause(wishes, count, meanwhile);
       if (!reports) break;
+      if (may_fail_ && !reports->ok()) reports = mirror({}, 1h, from_, to_);
       INFO(refusal_in(*reports));
       if (is_written_ && reports->code() == ErrorCode::Refused) {
         ++refused_count_;
@@ -68,16 +69,24 @@ struct Pauses : Sites {
     done(write_at(*files, to_ + name, 0, "target"));
     is_written_ = true;
   }
-  void chmod(const std::string& path) {
+  void chmod(const std::string& path, std::uint32_t mode = 0600) {
     protocol::SetAttributesRequest request;
     request.inode = done(find_path(*files, path)).inode;
-    request.mode = 0600;
+    request.mode = mode;
     done(files->set_attributes(request));
+  }
+  void add_file_with_capability() {
+    protocol::SetXattrRequest request;
+    request.inode = file(from_ + "/new", "source");
+    request.name = protocol::kCapabilityName;
+    request.value = "some";
+    done(files->set_xattr(std::move(request)));
   }
 
   std::string from_;
   std::string to_;
   bool is_written_ = false;
+  bool may_fail_ = false;  // then the next run must succeed
   int refused_count_ = 0;
 };
 
@@ -99,15 +108,32 @@ TEST_CASE_METHOD(Pauses, "no write gets into a snapshot between two names of its
 }
 
 TEST_CASE_METHOD(Pauses, "no write gets into a snapshot while a new file gets its capability", "[pauses]") {
-  const auto add_file = [&] {
-    protocol::SetXattrRequest request;
-    request.inode = file(from_ + "/new", "source");
-    request.name = protocol::kCapabilityName;
-    request.value = "some";
-    done(files->set_xattr(std::move(request)));
-  };
-  for_each_pause({}, kNothing, add_file, [&] { write_if_finished("/new"); });
+  for_each_pause({}, kNothing, [&] { add_file_with_capability(); }, [&] { write_if_finished("/new"); });
   CHECK(refused_count_ > 0);
+}
+
+TEST_CASE_METHOD(Pauses, "no write gets into a snapshot between two names of a file of root with mode 0", "[pauses]") {
+  const auto link = [&](InodeNumber inode) {
+    done(mirror::link_as(*files, inode, done(find_path(*files, from_)).inode, "b"));
+    chmod(from_ + "/a", 0);
+  };
+  std::int64_t mtime = 0;
+  const auto touch = [&] { done(mirror::set_mtime(*files, done(find_path(*files, from_ + "/a")).inode, ++mtime)); };
+  const auto write = [&] {
+    done(write_at(*files, to_ + "/a", 0, "target"));
+    is_written_ = true;
+  };
+  for_each_pause({}, link, touch, write);
+  CHECK(refused_count_ > 0);
+}
+
+TEST_CASE_METHOD(Pauses, "a power cut while a new file gets its capability needs no --force", "[pauses]") {
+  may_fail_ = true;
+  const auto cut = [&] {
+    cluster.meta().power_cut();
+    cluster.start(cluster.meta());
+  };
+  for_each_pause({}, kNothing, [&] { add_file_with_capability(); }, cut);
 }
 
 }  // namespace mendfs::sim::mirror_test
