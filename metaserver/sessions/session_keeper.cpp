@@ -38,6 +38,11 @@ std::set<Slot> holders_of_file(const Layout& layout, const HolderTable& lists) {
   return holders;
 }
 
+std::uint64_t fence_of(const SessionId& session, const std::vector<protocol::Fence>& fences, std::uint64_t otherwise) {
+  const auto own = std::ranges::find(fences, session, &protocol::Fence::session);
+  return own == fences.end() ? otherwise : own->number;
+}
+
 }  // namespace
 
 Result<void> SessionKeeper::load() {
@@ -46,10 +51,7 @@ Result<void> SessionKeeper::load() {
   MENDFS_TRY(const std::vector<protocol::Fence> fences, leading_.names.fences_above(0));
   if (!fences.empty()) newest_fence_ = fences.back().number;
   MENDFS_TRY(const std::vector<LeftOpenInfo> left_open, leading_.names.left_open());
-  for (const LeftOpenInfo& left : left_open) {
-    const auto own = std::ranges::find(fences, left.session, &protocol::Fence::session);
-    keep_left_open(left, own == fences.end() ? newest_fence_ : own->number);
-  }
+  for (const LeftOpenInfo& left : left_open) keep_left_open(left, fence_of(left.session, fences, newest_fence_));
   return {};
 }
 
@@ -176,7 +178,9 @@ Task<Result<void>> SessionKeeper::take_over(SessionId heir, SessionId before) {
     heartbeats_.look_now();  // a heartbeat that was under way has not told the fence
   }
   record_event(answers::MountEvent::kRestarted, heir);
-  co_await until_recovered(number, leading_.loop.now() + kTakeOverRecoveryMax);
+  // If the heir asks again, others may have been fenced since.
+  MENDFS_CO_TRY(const std::vector<protocol::Fence> fences, leading_.names.fences_above(0));
+  co_await until_recovered(fence_of(before, fences, number), leading_.loop.now() + kTakeOverRecoveryMax);
   co_return co_await locks_.end_lapsed();
 }
 

@@ -254,10 +254,14 @@ TEST_CASE("a forced mirror succeeds although the closes of its rollback are repo
   CHECK((outcome.met.has(Ingredient::Mirrors) && outcome.met.has(Ingredient::Restore)));
 }
 
-TEST_CASE("a clone is refused just after a new worker has waited for dataservers that have left") {
-  const Outcome outcome = simulate(864282787001161);
+TEST_CASE("a new worker that asks twice waits for the sizes of its own files, and can clone them") {
+  CHECK(simulate(864282787001161).failure == "");
+}
+
+TEST_CASE("a mirror does not take its own close for a write when a new leader is told of it again") {
+  const Outcome outcome = simulate(864282787002333);
   CHECK(outcome.failure == "");
-  CHECK(outcome.excused.contains("a clone is refused"));
+  CHECK(outcome.met.has(Ingredient::Mirrors));
 }
 
 TEST_CASE("an excuse that each seed needs is beyond its bound", "[excuses]") {

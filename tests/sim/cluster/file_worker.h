@@ -141,7 +141,6 @@ class FileWorker {
   bool finished_ = false;
   std::string doing_ = "nothing yet";
   Time doing_since_{};
-  Time late_take_over_ends_{-1};  // then the sizes of the dead worker are recovered
 };
 
 /// What an open file tells of its holes must read as zeros to whoever knows of `seen`.

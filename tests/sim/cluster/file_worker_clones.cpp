@@ -52,9 +52,8 @@ Task<bool> FileWorker::fill_clone(Uuid offer, protocol::Attributes source, Mine&
   file.model = FileModel(kBlockSizeDefault);
   // undo.md: both must "have the same copies, block size and stripe", and a fault can hold a clone up.
   const bool blames_restart = cloned.error().message.find("has restarted") != std::string::npos;
-  // mounting.md, of calls that have waited for a new worker: "Clones can fail for another second."
-  const Time troubled_until = std::max(journal_.troubled_until, late_take_over_ends_);
-  const bool is_held_up = blames_restart ? journal_.is_leader_new(doing_since_) : troubled_until >= doing_since_;
+  const bool is_held_up =
+      blames_restart ? journal_.is_leader_new(doing_since_) : journal_.troubled_until >= doing_since_;
   const bool may_differ = journal_.may_migrate(source.layout) || journal_.may_migrate(target.made_in);
   const bool is_refused =
       (cloned.code() == ErrorCode::Busy && is_held_up) || (cloned.code() == ErrorCode::InvalidArgument && may_differ);

@@ -3,7 +3,6 @@
 #include <fmt/core.h>
 
 #include "client/state/notes.h"
-#include "protocol/common/timing.h"
 #include "tests/sim/cluster/file_worker.h"
 #include "tests/sim/world/world.h"
 
@@ -92,10 +91,8 @@ Task<bool> FileWorker::start_next_worker(KeptMount& kept) {
     scope.spawn(detail::keep_result(kept.start_worker(), &unheard));
     co_await sleep_for(loop_, std::chrono::microseconds(random_.below(50'000)));
   }
-  const Time begun = loop_.now();
   const Result<void> started = co_await kept.start_worker();
   if (!started.ok()) journal_.fail(fmt::format("{}: no worker takes over: {}", name_, started.error().message));
-  if (loop_.now() >= begun + timing::kSessionRenew) late_take_over_ends_ = loop_.now() + 1s;
   for (Mine& mine : mine_) {
     const Result<Buffer> nothing = co_await filesystem_.read(mine.handle, 0, 0);
     if (nothing.code() != ErrorCode::Io || mine.gone) continue;
