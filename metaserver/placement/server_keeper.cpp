@@ -69,6 +69,14 @@ std::string advice_on_unheard(const RingState& ring, const RingWatch& watch) {
   return "";
 }
 
+/// Dataservers that are lost together are given up one at a time, and each may be the only other place for a copy of
+/// the next. So that they do not refuse each other in turn, it is enough that the rest has room for all of them.
+bool fits_without_unheard(const PlanOptions& options, RingState ring, const RingWatch& watch, Time now) {
+  for (Slot slot = 0; slot < ring.slots.size(); ++slot)
+    if (!ring.cluster.addresses[slot].empty() && !watch.view(slot).last) ring.leaving.try_emplace(slot);
+  return !space_missing(options, ring, watch, now);
+}
+
 Error cannot_be_emptied(const std::vector<Slot>& slots, const Error& why) {
   return {why.code, why.reason,
           fmt::format("dataserver{} {} cannot be emptied: {}", slots.size() == 1 ? "" : "s", fmt::join(slots, ", "),
@@ -223,14 +231,18 @@ Result<void> ServerKeeper::check_space(const SetManyLeaving& command) {
     MENDFS_ASSERT(server.is_leaving && server.slot < ring.slots.size() && server.heir != server.slot);
     ring.leaving[server.slot] = {.heir = server.heir};
   }
-  const std::optional<std::uint64_t> missing =
-      space_missing(options_, ring, *leading_.map.watch(), leading_.loop.now());
+  const RingWatch& watch = *leading_.map.watch();
+  const std::optional<std::uint64_t> missing = space_missing(options_, ring, watch, leading_.loop.now());
   if (!missing) return {};
+  const auto is_unheard = [&](const SetLeaving& server) { return !watch.view(server.slot).last; };
+  if (std::ranges::all_of(command.servers, is_unheard) &&
+      fits_without_unheard(options_, ring, watch, leading_.loop.now()))
+    return {};
   MENDFS_TRY(const TrashTotals trash, leading_.names.trash_totals());
   return refused(
       fmt::format("{}the disks of the others are too full, and {} of space is missing. Delete files{}, or add a "
                   "dataserver first: mend server add HOST:PORT",
-                  advice_on_unheard(ring, *leading_.map.watch()), space_in_words(*missing),
+                  advice_on_unheard(ring, watch), space_in_words(*missing),
                   trash.count > 0 ? " and empty the trash (mend trash empty /)" : ""));
 }
 

@@ -223,6 +223,12 @@ TEST_CASE("a loss is reported again if the worker dies just as fsync answers") {
   CHECK(outcome.met.has(Ingredient::KillWorker));
 }
 
+TEST_CASE("a lost host is replaced disk by disk although the metaserver restarts in between") {
+  const Outcome outcome = simulate(864282787003553);
+  CHECK(outcome.failure == "");
+  CHECK((outcome.met.has(Ingredient::LoseHost) && outcome.met.has(Ingredient::KillMeta)));
+}
+
 TEST_CASE("a mirror goes on after its only copy has had a disk error") {
   const Outcome outcome = simulate(151217424000453);
   CHECK(outcome.failure == "");

@@ -351,6 +351,22 @@ TEST_CASE("a lost dataserver that nobody had room for is drained when there is r
   CHECK(hosts.survives_without(0));
 }
 
+TEST_CASE("a new leader lets the disks of a lost host go one at a time, if the others have room for all", "[hosts]") {
+  const bool has_room = GENERATE(true, false);
+  Hosts hosts({{0, kSmall}, {0, kSmall}, {1, kSmall}, {1, kSmall}});
+  REQUIRE(hosts.fill(has_room ? 20 : 85).empty());
+  Cluster& cluster = hosts.cluster;
+  for (const Slot slot : {2, 3}) cluster.retire(slot);
+  cluster.start(cluster.meta());
+  Operator human(cluster);
+  human.drain({2, 3});
+  REQUIRE(hosts.world.run_until([&] { return !human.is_busy(); }, 60s));
+  CHECK(hosts.world.process("operator").log().contains("dataserver 2 cannot be emptied") == !has_room);
+  const auto are_gone = [&] { return cluster.lists().ranges_of(2).empty() && cluster.lists().ranges_of(3).empty(); };
+  CHECK(hosts.world.run_until([&] { return are_gone() && cluster.healthy(); }, 120s) == has_room);
+  CHECK(run(hosts.world, hosts.ballast.check(*hosts.filesystem)).empty());
+}
+
 TEST_CASE("a worker whose last write is refused leaves the true size to the oracle", "[hosts]") {
   Hosts hosts({{0, kSmall}, {1, kSmall}});
   Journal journal;
