@@ -223,6 +223,12 @@ TEST_CASE("a loss is reported again if the worker dies just as fsync answers") {
   CHECK(outcome.met.has(Ingredient::KillWorker));
 }
 
+TEST_CASE("a write reports a loss again if the worker dies just as fsync answers") {
+  const Outcome outcome = simulate(864282787002602);
+  CHECK(outcome.failure == "");
+  CHECK(outcome.excused.contains("a loss is reported again after the worker has died"));
+}
+
 TEST_CASE("a lost host is replaced disk by disk although the metaserver restarts in between") {
   const Outcome outcome = simulate(864282787003553);
   CHECK(outcome.failure == "");

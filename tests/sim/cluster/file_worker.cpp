@@ -90,6 +90,13 @@ bool FileWorker::failed(Mine& mine, const char* what, const Error& error, bool i
   }
   // fault-model.md: "After a close has reported a loss, the next fsync [...] reports it again".
   if (journal_.excuse(is_repeated, "fsync repeats the loss that a close has reported")) return true;
+  // mounting.md: "A loss that was reported at that very moment may be reported again." Also by a write or a close.
+  const bool is_inherited = error.code == mine.reported && error.message.find("earlier worker") != std::string::npos;
+  if (journal_.excuse(mine.may_report_again && is_inherited, "a loss is reported again after the worker has died")) {
+    mine.file->model.give_up();
+    mine.lost_bytes = true;
+    return true;
+  }
   journal_.fail(
       fmt::format("{}: {} of {} failed: {} ({})", name_, what, mine.file->name, to_string(error.code), error.message));
   return false;

@@ -78,9 +78,10 @@ class FileWorker {
     bool gone = false;                   // removed, and deleted since: the session was lost for a while
     std::vector<Extent> unsettled = {};  // written since `settled_at`
     std::set<ErrorCode> close_errors = {};  // since the last fsync
-    ErrorCode repeated = ErrorCode::Ok;     // by the last fsync, from those
-    Time repeated_at{};
-    bool has_lost_queue = false;  // with a worker, and the oracle does not know yet
+    ErrorCode reported = ErrorCode::Ok;     // by the last fsync
+    Time reported_at{};
+    bool may_report_again = false;  // the worker died at that moment
+    bool has_lost_queue = false;    // with a worker, and the oracle does not know yet
 
     bool is_known() const { return !gone && !lost_bytes && !file->in_doubt && !file->growth_in_doubt; }
     Ranges unsettled_ranges() const { return ranges_of(file->layouts, unsettled); }

@@ -121,8 +121,9 @@ Task<bool> FileWorker::sync(Mine& mine) {
   const bool data_only = random_.one_in(2);
   Result<void> synced = co_await filesystem_.fsync(mine.handle, data_only);
   const bool is_repeated = std::exchange(mine.close_errors, {}).contains(synced.code());
-  mine.repeated = is_repeated ? synced.code() : ErrorCode::Ok;
-  mine.repeated_at = loop_.now();
+  mine.reported = synced.code();
+  mine.reported_at = loop_.now();
+  mine.may_report_again = false;
   const Time last_fsync = std::exchange(mine.fsync_at, loop_.now());
   if (synced.ok()) journal_.see_fsync(mine.file->inode, last_fsync, *filesystem_.lists());
   const bool mode_may_be_lost = mine.mode_set && *mine.mode_set != journal_.meta_losses;
@@ -298,6 +299,7 @@ Task<bool> FileWorker::open(Mine& mine) {
   if (!opened.ok()) co_return failed(mine, "open", opened.error());
   mine.handle = opened->handle;
   mine.close_errors.clear();
+  mine.reported = ErrorCode::Ok;
   mine.file->see_layout(opened->attributes.layout);
   co_return true;
 }

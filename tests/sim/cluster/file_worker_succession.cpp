@@ -77,7 +77,9 @@ Task<bool> FileWorker::kill_worker(KeptMount& kept) {
     mine.has_lost_queue =
         notes[mine.file->inode].has_queued && !mine.unsettled.empty() && (has_queued || may_have_given_up(mine));
     // mounting.md: "A loss that was reported at that very moment may be reported again."
-    if (mine.repeated != ErrorCode::Ok && loop_.now() < mine.repeated_at + 1ms) mine.close_errors.insert(mine.repeated);
+    if (mine.reported == ErrorCode::Ok || loop_.now() >= mine.reported_at + 1ms) continue;
+    mine.close_errors.insert(mine.reported);
+    mine.may_report_again = true;
   }
   return start_next_worker(kept);
 }
