@@ -22,6 +22,15 @@ protocol::SetAttributesRequest times_request(InodeNumber inode, std::int64_t mti
   return request;
 }
 
+/// Else a power cut could take the mtime, and later calls would still give the file its mode.
+Task<Result<void>> set_durably(client::Filesystem& files, protocol::SetAttributesRequest request) {
+  MENDFS_CO_TRY(const protocol::Attributes set, co_await files.set_attributes(request));
+  MENDFS_CO_TRY_VOID(co_await files.sync_directory(request.inode));
+  MENDFS_CO_TRY(const SeenFile kept, co_await see_inode(files, request.inode));
+  if (kept.attributes.mtime_set_at == set.mtime_set_at) co_return Result<void>();
+  co_return Error{ErrorCode::Unavailable, "its mtime was lost in a power cut, or somebody has changed it. Try again"};
+}
+
 }  // namespace
 
 protocol::MakeRequest make_request(InodeNumber parent, std::string name, const FileState& state) {
@@ -52,9 +61,8 @@ Task<Result<void>> set_state(client::Filesystem& files, InodeNumber inode, FileS
   // A new owner takes capabilities away, so they come after it. An ACL sets the mode, and whatever has a mode must have
   // its mtime (guard.h).
   const auto is_capability = [](const protocol::Xattr& one) { return one.name == protocol::kCapabilityName; };
-  protocol::Attributes early;
   if (gets_mode_early(wanted)) {
-    MENDFS_CO_TRY(early, co_await files.set_attributes(rest));
+    MENDFS_CO_TRY_VOID(co_await set_durably(files, rest));
     // A directory keeps them, so one that is not wanted must still be removed.
     if (rest.uid && std::ranges::any_of(wanted.xattrs, is_capability)) std::erase_if(present.xattrs, is_capability);
     rest.uid = rest.gid = std::nullopt;
@@ -74,9 +82,7 @@ Task<Result<void>> set_state(client::Filesystem& files, InodeNumber inode, FileS
     request.value = std::move(xattr.value);
     MENDFS_CO_TRY_VOID(co_await files.set_xattr(std::move(request)));
   }
-  MENDFS_CO_TRY(const protocol::Attributes last, co_await files.set_attributes(rest));
-  // A power cut has taken the early call.
-  if (last.mtime_set_at < early.mtime_set_at) co_return co_await set_mtime(files, inode, wanted.mtime);
+  MENDFS_CO_TRY_VOID(co_await files.set_attributes(rest));
   co_return Result<void>();
 }
 

@@ -97,8 +97,8 @@ Task<Result<void>> FileBuilder::put(FileState state, MaybeFile from, bool is_sam
     inode_ = live_->origin;
     // Its first name has set the state, unless a power cut took that. To set it again would hide a write since.
     const bool is_old = before_ && have_same_bytes(*live_, *before_);
-    const bool lacks_mode = is_unfinished(live_->attributes) && ((state.mode & ALLPERMS) != 0 || state.uid != 0);
-    present_ = is_linked_ && !is_old && !lacks_mode ? std::move(state) : state_of(*live_);
+    const bool lacks_state = is_unfinished(live_->attributes) && live_->attributes.mtime_set_at == 0;
+    present_ = is_linked_ && !is_old && !lacks_state ? std::move(state) : state_of(*live_);
     if ((!is_linked_ || is_old) && site_.purpose != Purpose::RollBack) guarded_ = std::move(live_);
     live_.reset();
     co_return Result<void>();
@@ -209,8 +209,9 @@ Task<Result<void>> FileBuilder::put_older_version() {
   const MaybeFile older = base_ ? base_ : before_;
   if (older && as_directory(older) == 0) {
     const FileState state = state_of(*older);
-    // The stream may change the file under another of its names.
-    const Result<void> made = co_await put(state, older, older->attributes.link_count == 1, state.size);
+    // At the source, this name has left the others. The stream may change the file under one of them.
+    const bool has_left = entry_.link == 0 && older->attributes.link_count > 1;
+    const Result<void> made = co_await put(state, older, !has_left, state.size);
     if (made.ok()) co_return co_await complete();
     if (made.code() != ErrorCode::Io) co_return made;
   }

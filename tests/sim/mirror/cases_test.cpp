@@ -379,6 +379,16 @@ TEST_CASE_METHOD(Sites, "the older version of a file that cannot be read does no
   }
 }
 
+TEST_CASE_METHOD(Sites, "the older version of a file that cannot be read stays one file with two names", "[cases]") {
+  done(mirror::link_as(*files, file("/lab/a", "older"), done(find_path(*files, "/lab")).inode, "b"));
+  mirrored();
+  done(write_at(*files, "/lab/a", 0, "newer"));
+  destroy("/lab/a");
+  CHECK(mirrored().problem_count == 2);
+  CHECK(read("/copy/a") == "older");
+  CHECK(done(find_path(*files, "/copy/a")).inode == done(find_path(*files, "/copy/b")).inode);
+}
+
 TEST_CASE_METHOD(Sites, "a stream that is there already names the files that it lacks", "[cases]") {
   file("/lab/a", "source");
   destroy("/lab/a");
