@@ -25,24 +25,25 @@ class LeftOpen {
   struct Files {
     WallTime since = 0;       // when the session lapsed
     std::uint64_t fence = 0;  // that it got then
-    std::uint64_t size = 0;   // of all of them
-    std::set<InodeNumber> inodes;
+    std::map<InodeNumber, std::uint64_t> sizes;
   };
 
   void keep(const SessionId& session, Files files) {
-    if (!files.inodes.empty()) sessions_[session] = std::move(files);
+    if (!files.sizes.empty()) sessions_[session] = std::move(files);
   }
   /// They are kept no longer, or another session of the same client goes on with them.
   std::vector<InodeNumber> end(const SessionId& session) {
     const auto files = sessions_.extract(session);
     if (files.empty()) return {};
-    return {files.mapped().inodes.begin(), files.mapped().inodes.end()};
+    std::vector<InodeNumber> inodes;
+    for (const auto& [inode, size] : files.mapped().sizes) inodes.push_back(inode);
+    return inodes;
   }
 
   bool empty() const { return sessions_.empty(); }
   bool has(InodeNumber inode) const {
     return std::any_of(sessions_.begin(), sessions_.end(),
-                       [&](const auto& entry) { return entry.second.inodes.contains(inode); });
+                       [&](const auto& entry) { return entry.second.sizes.contains(inode); });
   }
 
   /// The sessions whose files are kept no longer: those whose time is over, and as many of the next ones that
@@ -53,9 +54,11 @@ class LeftOpen {
     for (const auto& [session, files] : sessions_) newest_first.emplace_back(files.fence, session);
     std::sort(newest_first.rbegin(), newest_first.rend());
     std::vector<SessionId> given_up;
+    std::set<InodeNumber> counted;  // sessions that lapse together keep much the same files
     std::uint64_t used = 0;
     for (const auto& [fence, session] : newest_first) {
-      used += sessions_.at(session).size;
+      for (const auto& [inode, size] : sessions_.at(session).sizes)
+        if (counted.insert(inode).second) used += size;
       if (is_over(sessions_.at(session)) || (free_bytes && used > *free_bytes)) given_up.push_back(session);
     }
     return given_up;

@@ -1,7 +1,8 @@
 #include "metaserver/sessions/session_keeper.h"
 
 #include <algorithm>
-#include <iterator>
+#include <deque>
+#include <functional>
 
 #include "answers/client_kind.h"
 #include "base/assert.h"
@@ -41,6 +42,25 @@ std::set<Slot> holders_of_file(const Layout& layout, const HolderTable& lists) {
 std::uint64_t fence_of(const SessionId& session, const std::vector<protocol::Fence>& fences, std::uint64_t otherwise) {
   const auto own = std::ranges::find(fences, session, &protocol::Fence::session);
   return own == fences.end() ? otherwise : own->number;
+}
+
+/// The newest first, as the gate may hold any number of old ones.
+std::vector<InodeNumber> newest_orphans(Namespace& names, std::size_t count_max,
+                                        const std::function<bool(InodeNumber)>& is_wanted) {
+  std::deque<InodeNumber> found;
+  for (InodeNumber after = 0;;) {
+    const Result<std::vector<InodeNumber>> page = names.orphans(after, page_size(kOrphansPerRenewal));
+    if (!page.ok() || page->empty()) return {found.begin(), found.end()};
+    for (const InodeNumber inode : *page)
+      if (is_wanted(inode)) found.push_front(inode);
+    if (found.size() > count_max) found.resize(count_max);
+    after = page->back();
+  }
+}
+
+std::uint64_t size_of_orphan(Namespace& names, InodeNumber inode) {
+  const Result<protocol::Attributes> attributes = names.attributes(inode);
+  return attributes.ok() ? attributes->size : 0;
 }
 
 }  // namespace
@@ -134,7 +154,12 @@ Task<void> SessionKeeper::end_lapsed() {
   const std::vector<SessionId> lapsed = leases_.lapsed(leading_.loop.now());
   for (const SessionId& session : lapsed) {
     record_event(answers::MountEvent::kVanished, session);
-    const Result<void> fenced = co_await fence(session, may_have_open(session));
+    std::vector<InodeNumber> kept = to_keep_for(session);
+    // The trash waits for the sessions that have left something open, and has too many files to list. The root, which
+    // is never deleted, stands for them.
+    const Result<TrashTotals> trash = leading_.names.trash_totals();
+    if (kept.empty() && (!trash.ok() || trash->count > 0)) kept.push_back(kRootInode);
+    const Result<void> fenced = co_await fence(session, std::move(kept));
     if (!fenced.ok()) co_return;
   }
 }
@@ -203,29 +228,40 @@ void SessionKeeper::record_event(const char* what, const SessionId& session) {
   ++events_.counts[what];
 }
 
-/// Files without a name. The session may have unlinked them itself, or another one a moment ago.
+/// Files without a name that the session is known to have heard of. It may have unlinked them itself, or another one a
+/// moment ago.
 std::vector<InodeNumber> SessionKeeper::may_have_open(const SessionId& session) {
-  std::vector<InodeNumber> found;
-  std::vector<InodeNumber> orphans;
-  for (InodeNumber after = 0; found.size() < kOrphansPerRenewal; after = orphans.back()) {
-    Result<std::vector<InodeNumber>> next = leading_.names.orphans(after, page_size(kOrphansPerRenewal - found.size()));
-    if (!next.ok() || next->empty()) break;
-    orphans = std::move(*next);
-    std::copy_if(orphans.begin(), orphans.end(), std::back_inserter(found), [&](InodeNumber inode) {
-      if (poll_.has_let_go(session, inode)) return false;
-      return poll_.may_have_open(session, inode) || leading_.feed.audience().may_know(session, inode);
-    });
+  return newest_orphans(leading_.names, kOrphansPerRenewal, [&](InodeNumber inode) {
+    if (poll_.has_let_go(session, inode)) return false;
+    return poll_.may_have_open(session, inode) || leading_.feed.audience().may_know(session, inode);
+  });
+}
+
+/// Only the session's own word rules a file out: an open file leaves its cache with each change by another session and
+/// each start of the metaserver, and nobody is asked about what the gate holds. All are given up together if they use
+/// more than is free, so a file that the session may never have seen is added only if it fits.
+std::vector<InodeNumber> SessionKeeper::to_keep_for(const SessionId& session) {
+  std::vector<InodeNumber> kept = may_have_open(session);
+  const std::set<InodeNumber> likely(kept.begin(), kept.end());
+  const std::vector<InodeNumber> others =
+      newest_orphans(leading_.names, kOrphansPerRenewal - kept.size(),
+                     [&](InodeNumber inode) { return !likely.contains(inode) && !poll_.has_let_go(session, inode); });
+  if (others.empty()) return kept;
+  const Result<std::optional<Space>> space = space_.measure();
+  std::uint64_t room = space.ok() && *space ? (*space)->free : UINT64_MAX;
+  for (const InodeNumber inode : likely) room -= std::min(room, size_of_orphan(leading_.names, inode));
+  for (const InodeNumber inode : others) {
+    const std::uint64_t size = size_of_orphan(leading_.names, inode);
+    if (size > room) continue;
+    room -= size;
+    kept.push_back(inode);
   }
-  return found;
+  return kept;
 }
 
 void SessionKeeper::keep_left_open(const LeftOpenInfo& left, std::uint64_t fence) {
-  LeftOpen::Files files{
-      .since = left.since, .fence = fence, .size = 0, .inodes = {left.inodes.begin(), left.inodes.end()}};
-  for (const InodeNumber inode : left.inodes) {
-    const Result<protocol::Attributes> attributes = leading_.names.attributes(inode);
-    if (attributes.ok()) files.size += attributes->size;
-  }
+  LeftOpen::Files files{.since = left.since, .fence = fence, .sizes = {}};
+  for (const InodeNumber inode : left.inodes) files.sizes[inode] = size_of_orphan(leading_.names, inode);
   left_open_.keep(left.session, std::move(files));
 }
 

@@ -73,6 +73,7 @@ class SessionKeeper {
   Task<void> until_recovered(std::uint64_t fence, Time deadline);
   void record_event(const char* what, const SessionId& session);
   std::vector<InodeNumber> may_have_open(const SessionId& session);
+  std::vector<InodeNumber> to_keep_for(const SessionId& session);
   void keep_left_open(const LeftOpenInfo& left, std::uint64_t fence);
   Task<void> give_up_left_open();
   void recover_sizes();

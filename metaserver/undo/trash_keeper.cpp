@@ -34,6 +34,14 @@ constexpr Duration kSharesAwaitedIfFull = std::chrono::seconds(1);
 /// for each file.
 constexpr std::uint64_t kTurnEndsBelowPart = 100;
 
+/// Nobody asks a session about the files in the trash. So one that has lapsed may have any file open that was deleted
+/// until then, and is asked only when its client is back. Nothing: no client is waited for.
+Result<std::optional<WallTime>> last_awaited_lapse(Namespace& names) {
+  MENDFS_TRY(const std::vector<LeftOpenInfo> awaited, names.left_open());
+  if (awaited.empty()) return std::optional<WallTime>();
+  return std::optional(std::ranges::max_element(awaited, {}, &LeftOpenInfo::since)->since);
+}
+
 }  // namespace
 
 TrashKeeper::TrashKeeper(Leading& leading, const RestoreGate& gate, const RunningClock& clock, const PlanOptions& plan)
@@ -93,6 +101,10 @@ Task<Result<bool>> TrashKeeper::expire() {
   if (leading_.loop.now() < next_pass_) co_return false;
   const auto read_due = [this] { return due_entries(); };
   MENDFS_CO_TRY(const std::vector<TrashRecord> due, co_await leading_.names.without_blocking(read_due));
+  std::optional<WallTime> lapse;
+  if (!due.empty()) {
+    MENDFS_CO_TRY(lapse, last_awaited_lapse(leading_.names));
+  }
   DropTrash command;
   std::map<InodeNumber, std::uint64_t> dropped_from;
   for (const TrashRecord& entry : due) {
@@ -100,6 +112,7 @@ Task<Result<bool>> TrashKeeper::expire() {
     const Duration keep(entry.until - std::max<WallTime>(entry.time, 0));
     bool goes =
         clock_.has_passed(keep, {Series::TrashEntries, entry.id, entry.time}) && !gate_.holds_inode(entry.inode);
+    if (lapse && entry.time <= *lapse && !entry.is_directory) goes = false;
     if (goes && entry.is_directory) {
       MENDFS_CO_TRY(const FolderRecord folder, leading_.names.folder(entry.inode));
       goes = folder.trash_count == dropped_from[entry.inode];

@@ -276,6 +276,12 @@ TEST_CASE("a mirror does not take its own close for a write when a new leader is
   CHECK(outcome.met.has(Ingredient::Mirrors));
 }
 
+TEST_CASE("a deleted file stays open although its time in the trash ends while its mount stands still") {
+  const Outcome outcome = simulate(864282787002678);
+  CHECK(outcome.failure == "");
+  CHECK((outcome.met.has(Ingredient::ShortTrash) && outcome.met.has(Ingredient::Restore)));
+}
+
 TEST_CASE("an excuse that each seed needs is beyond its bound", "[excuses]") {
   CHECK(excuse_bound("ENOSPC", 25) < 25);
   CHECK(excuse_bound("a new one", 25) < excuse_bound("ENOSPC", 25));

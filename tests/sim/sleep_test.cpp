@@ -5,6 +5,7 @@
 #include <catch2/catch.hpp>
 
 #include "client/base/prepared_write.h"
+#include "metaserver/group/restore.h"
 #include "tests/sim/cluster/client_program.h"
 #include "tests/sim/cluster/cluster.h"
 #include "tests/sim/cluster/layered_files.h"
@@ -115,6 +116,64 @@ TEST_CASE("a machine that was suspended goes on with files that have no name any
   const std::uint64_t seed = GENERATE(range(1, 41));
   INFO("seed " << seed);
   CHECK(run_with(seed) == "");
+}
+
+TEST_CASE_METHOD(LayeredFiles, "a suspended mount keeps a deleted file that is open but not in its cache", "[sleep]") {
+  const std::string uncached_by = GENERATE("the unlink", "a restart", "a restore");
+  CAPTURE(uncached_by);
+  cluster.hold_after_restore(300s);
+  SimProcess& machine = cluster.new_client();
+  const std::unique_ptr<client::Filesystem> sleeper = mount(machine);
+  const client::HandleId handle = open(*sleeper, "base", false);
+  if (uncached_by != "a restart") remove("base");
+  if (uncached_by != "the unlink") {
+    world.run_for(5s);
+    cluster.meta().kill();
+    if (uncached_by == "a restore") cluster.meta().disk().put(metaserver::kRestoreName, "-\n");
+    cluster.start(cluster.meta());
+    REQUIRE(world.run_until([&] { return cluster.meta_host()->serving(); }, 200s));
+    // Only a mount that is in use says that it has dropped its cache.
+    REQUIRE(run(world, sleeper->lookup(kRootInode, "missing")).code() == ErrorCode::NotFound);
+    world.run_for(5s);
+  }
+  machine.loop().set_paused(true);
+  if (uncached_by == "a restart") remove("base");
+  world.run_for(15s);
+  if (uncached_by == "a restore") ask("checkpoint.accept", {});
+  world.run_for(20s);
+  machine.loop().set_paused(false);
+  world.run_for(5s);
+  CHECK(read_all(*sleeper, handle) == base);
+  sleeper->release(handle);
+  world.run_for(20s);
+  CHECK(stored().empty());
+}
+
+TEST_CASE_METHOD(LayeredFiles, "the trash keeps a file that a suspended mount may have open", "[sleep]") {
+  const bool does_wake = GENERATE(true, false);
+  keep_trash(20s);
+  SimProcess& machine = cluster.new_client();
+  const std::unique_ptr<client::Filesystem> sleeper = mount(machine);
+  const client::HandleId handle = open(*sleeper, "base", false);
+  const InodeNumber data = attributes("base").data();
+  remove("base");
+  world.run_for(2s);
+  machine.loop().set_paused(true);
+  world.run_for(13s);
+  filesystem->release(make("later"));
+  change("later", 0, base);
+  remove("later");
+  world.run_for(30s);
+  CHECK(stored() == std::set<InodeNumber>{data});
+  if (does_wake) {
+    machine.loop().set_paused(false);
+    world.run_for(10s);
+    CHECK(read_all(*sleeper, handle) == base);
+    sleeper->release(handle);
+  }
+  world.run_for(20s);
+  CHECK(stored().empty());
+  machine.loop().set_paused(false);
 }
 
 TEST_CASE_METHOD(LayeredFiles, "a lost session drops queued writes only for the truncate of another mount", "[sleep]") {

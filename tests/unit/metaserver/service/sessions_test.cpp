@@ -119,19 +119,21 @@ TEST_CASE("an unlinked file is kept for a session that lapsed with it open, unti
   REQUIRE(cluster->mount(kSessionB, {}).ok());
   const InodeNumber open = cluster->make(kSessionB, 1, "open").reply.inode;
   const InodeNumber closed = cluster->make(kSessionB, 2, "closed").reply.inode;
-  const InodeNumber unseen = cluster->make(kSessionA, 1, "unseen").reply.inode;
+  const InodeNumber huge = cluster->make(kSessionA, 1, "huge").reply.inode;
+  REQUIRE(cluster->call(settle(kSessionA, 2, huge, 1000000)).ok());
   REQUIRE(cluster->call(remove_request(kSessionB, 3, "closed")).ok());
   (void)cluster->renew(kSessionB);
   (void)cluster->renew(kSessionB, {closed});
-  // B sleeps from now on. Whatever others delete meanwhile is nothing that it could have open.
+  // B sleeps from now on. A file that it has not seen, and that is larger than the free space, must not cost it its
+  // own.
   REQUIRE(cluster->call(remove_request(kSessionB, 4, "open")).ok());
-  REQUIRE(cluster->call(remove_request(kSessionA, 2, "unseen")).ok());
+  REQUIRE(cluster->call(remove_request(kSessionA, 3, "huge")).ok());
   (void)cluster->renew(kSessionA);
-  (void)cluster->renew(kSessionA, {open, closed, unseen});
+  (void)cluster->renew(kSessionA, {open, closed, huge});
   cluster->live(kSessionA, 15s);
   CHECK(cluster->renew(kSessionB).meta.code == ErrorCode::Refused);
   CHECK(has_deletion(cluster->node(0), closed));
-  CHECK(has_deletion(cluster->node(0), unseen));
+  CHECK(has_deletion(cluster->node(0), huge));
   cluster->kill_server();
   REQUIRE(cluster->start_server().ok());
   (void)cluster->renew(kSessionA);

@@ -60,15 +60,15 @@ TEST_CASE("a session may have open what it was asked about and has not let go of
 
 TEST_CASE("files are kept for lapsed sessions, not for ever, and only in space that nobody needs", "[orphans]") {
   LeftOpen left;
-  left.keep(kA, {.since = 100, .fence = 1, .size = 50, .inodes = {7, 8}});
-  left.keep(kB, {.since = 20, .fence = 2, .size = 30, .inodes = {8}});
-  left.keep({3, 3}, {.since = 300, .fence = 3, .size = 0, .inodes = {}});
+  left.keep(kA, {.since = 100, .fence = 1, .sizes = {{7, 50}, {8, 30}}});
+  left.keep(kB, {.since = 20, .fence = 2, .sizes = {{8, 30}}});
+  left.keep({3, 3}, {.since = 300, .fence = 3, .sizes = {}});
   CHECK(left.has(7));
   CHECK_FALSE(left.has(9));
   const auto none = [](const LeftOpen::Files&) { return false; };
   const auto first = [](const LeftOpen::Files& files) { return files.fence == 1; };
   CHECK(left.to_give_up(none, std::nullopt).empty());
-  CHECK(left.to_give_up(none, 80).empty());
+  CHECK(left.to_give_up(none, 80).empty());  // a file counts once
   CHECK(left.to_give_up(first, 80) == std::vector<SessionId>{kA});
   CHECK(left.to_give_up(none, 79) == std::vector<SessionId>{kA});  // who has been away longest
   CHECK(left.to_give_up(none, 29) == std::vector<SessionId>{kB, kA});
