@@ -241,8 +241,8 @@ TEST_CASE("a mirror goes on after its only copy has had a disk error") {
   CHECK(outcome.met.has(Ingredient::Mirrors));
 }
 
-TEST_CASE("a mirror's folder stays in the trash above one that was deleted while the clock was behind") {
-  const Outcome outcome = simulate(276876102001880);
+TEST_CASE("a folder stays in the trash above one that was deleted while the clock was behind") {
+  const Outcome outcome = simulate(302656907000224);
   CHECK(outcome.failure == "");
   CHECK(outcome.excused.contains("a folder stays in the trash for one in it that stays longer"));
 }
