@@ -282,6 +282,12 @@ TEST_CASE("a deleted file stays open although its time in the trash ends while i
   CHECK((outcome.met.has(Ingredient::ShortTrash) && outcome.met.has(Ingredient::Restore)));
 }
 
+TEST_CASE("a wiped dataserver moves although the leader has not yet missed it at its old address") {
+  const Outcome outcome = simulate(512287030000229);
+  CHECK(outcome.failure == "");
+  CHECK(outcome.met.has(Ingredient::MoveServer));
+}
+
 TEST_CASE("an excuse that each seed needs is beyond its bound", "[excuses]") {
   CHECK(excuse_bound("ENOSPC", 25) < 25);
   CHECK(excuse_bound("a new one", 25) < excuse_bound("ENOSPC", 25));

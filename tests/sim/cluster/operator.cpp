@@ -91,6 +91,7 @@ Task<void> Operator::drain_and_keep(std::vector<Slot> slots, Duration length, st
 }
 
 Task<void> Operator::move_one(Slot slot, Duration after) {
+  const Time heartbeat_fails_by = env_.loop.now() + 5s;
   co_await sleep_for(env_.loop, after);
   // It may leave meanwhile, and is switched off then.
   for (; !cluster_.is_retired(slot); co_await sleep_for(env_.loop, 1s)) {
@@ -99,11 +100,16 @@ Task<void> Operator::move_one(Slot slot, Duration after) {
     parameters.emplace_back(to_string(cluster_.data_address(slot)));
     const Result<rpc::Value> moved = co_await metaservers_.call("ring.move_server", std::move(parameters), 10s);
     if (!moved.ok()) env_.log.info("ring.move_server: {}", moved.error().message);
-    if (moved.ok() || moved.code() == ErrorCode::Refused || moved.code() == ErrorCode::InvalidArgument) break;
-    // backup.md: "If its disk is lost, start it with an empty directory, at the address that `mend` names."
+    if (moved.ok()) break;
     store::BlockStore* const its_store = cluster_.store(slot);
+    const bool is_empty = its_store != nullptr && !its_store->superblock().adopted;
+    // The leader takes it for running until a heartbeat fails. An empty one cannot tell its new address by itself.
+    const bool seems_to_run = moved.error().message.find("stop it first") != std::string::npos;
+    if (seems_to_run && is_empty && env_.loop.now() < heartbeat_fails_by) continue;
+    if (moved.code() == ErrorCode::Refused || moved.code() == ErrorCode::InvalidArgument) break;
+    // backup.md: "If its disk is lost, start it with an empty directory, at the address that `mend` names."
     const bool is_awaited = moved.error().message.find("must answer first") != std::string::npos;
-    if (!is_awaited || its_store == nullptr || its_store->superblock().adopted) continue;
+    if (!is_awaited || !is_empty) continue;
     if (moved.error().message.find(to_string(cluster_.former_address(slot))) == std::string::npos) continue;
     cluster_.move_data_back(slot);
     cluster_.start(cluster_.data(slot));
