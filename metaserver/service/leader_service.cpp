@@ -67,7 +67,7 @@ struct LeaderService::Parts {
         locks(leading, delegations),
         sessions(leading, gate, calls, heartbeats, space, cuts, locks, clock, options.keep_left_open),
         truncates(leading, cuts),
-        trash(leading, gate, clock, options.plan),
+        trash(leading, gate, clock, options.plan, options.keep_left_open),
         census(leading, gate, calls, options.plan.census),
         mover(leading, cuts, sessions),
         follower(leading, held, space, sessions, redundancy, mover),

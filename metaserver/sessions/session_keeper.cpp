@@ -1,7 +1,6 @@
 #include "metaserver/sessions/session_keeper.h"
 
 #include <algorithm>
-#include <deque>
 #include <functional>
 
 #include "answers/client_kind.h"
@@ -19,6 +18,10 @@ namespace {
 constexpr std::size_t kOrphansPerRenewal = 8192;
 /// The changes of users wait behind so many deletions.
 constexpr std::size_t kDeletedAtOnce = 128;
+/// Of the files that a lapsed session may never have seen. All of a session's files are given up together, so these
+/// must leave most of the free space to others.
+constexpr std::size_t kUnseenKeptMax = 1024;
+constexpr std::uint64_t kUnseenPartOfFree = 16;
 constexpr std::size_t kRecoveriesAtOnce = 256;
 constexpr std::size_t kMountEventsMax = 1000;
 constexpr auto kTakeOverLookEvery = std::chrono::milliseconds(10);
@@ -44,18 +47,17 @@ std::uint64_t fence_of(const SessionId& session, const std::vector<protocol::Fen
   return own == fences.end() ? otherwise : own->number;
 }
 
-/// The newest first, as the gate may hold any number of old ones.
-std::vector<InodeNumber> newest_orphans(Namespace& names, std::size_t count_max,
-                                        const std::function<bool(InodeNumber)>& is_wanted) {
-  std::deque<InodeNumber> found;
-  for (InodeNumber after = 0;;) {
+std::vector<InodeNumber> first_orphans(Namespace& names, std::size_t count_max,
+                                       const std::function<bool(InodeNumber)>& is_wanted) {
+  std::vector<InodeNumber> found;
+  for (InodeNumber after = 0; found.size() < count_max;) {
     const Result<std::vector<InodeNumber>> page = names.orphans(after, page_size(kOrphansPerRenewal));
-    if (!page.ok() || page->empty()) return {found.begin(), found.end()};
+    if (!page.ok() || page->empty()) break;
     for (const InodeNumber inode : *page)
-      if (is_wanted(inode)) found.push_front(inode);
-    if (found.size() > count_max) found.resize(count_max);
+      if (found.size() < count_max && is_wanted(inode)) found.push_back(inode);
     after = page->back();
   }
+  return found;
 }
 
 std::uint64_t size_of_orphan(Namespace& names, InodeNumber inode) {
@@ -231,25 +233,25 @@ void SessionKeeper::record_event(const char* what, const SessionId& session) {
 /// Files without a name that the session is known to have heard of. It may have unlinked them itself, or another one a
 /// moment ago.
 std::vector<InodeNumber> SessionKeeper::may_have_open(const SessionId& session) {
-  return newest_orphans(leading_.names, kOrphansPerRenewal, [&](InodeNumber inode) {
+  return first_orphans(leading_.names, kOrphansPerRenewal, [&](InodeNumber inode) {
     if (poll_.has_let_go(session, inode)) return false;
     return poll_.may_have_open(session, inode) || leading_.feed.audience().may_know(session, inode);
   });
 }
 
 /// Only the session's own word rules a file out: an open file leaves its cache with each change by another session and
-/// each start of the metaserver, and nobody is asked about what the gate holds. All are given up together if they use
-/// more than is free, so a file that the session may never have seen is added only if it fits.
+/// each start of the metaserver, and nobody is asked about what the gate holds.
 std::vector<InodeNumber> SessionKeeper::to_keep_for(const SessionId& session) {
   std::vector<InodeNumber> kept = may_have_open(session);
   const std::set<InodeNumber> likely(kept.begin(), kept.end());
   const std::vector<InodeNumber> others =
-      newest_orphans(leading_.names, kOrphansPerRenewal - kept.size(),
-                     [&](InodeNumber inode) { return !likely.contains(inode) && !poll_.has_let_go(session, inode); });
+      first_orphans(leading_.names, std::min(kUnseenKeptMax, kOrphansPerRenewal - kept.size()),
+                    [&](InodeNumber inode) { return !likely.contains(inode) && !poll_.has_let_go(session, inode); });
   if (others.empty()) return kept;
   const Result<std::optional<Space>> space = space_.measure();
   std::uint64_t room = space.ok() && *space ? (*space)->free : UINT64_MAX;
   for (const InodeNumber inode : likely) room -= std::min(room, size_of_orphan(leading_.names, inode));
+  room /= kUnseenPartOfFree;
   for (const InodeNumber inode : others) {
     const std::uint64_t size = size_of_orphan(leading_.names, inode);
     if (size > room) continue;

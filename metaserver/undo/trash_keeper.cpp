@@ -44,11 +44,13 @@ Result<std::optional<WallTime>> last_awaited_lapse(Namespace& names) {
 
 }  // namespace
 
-TrashKeeper::TrashKeeper(Leading& leading, const RestoreGate& gate, const RunningClock& clock, const PlanOptions& plan)
+TrashKeeper::TrashKeeper(Leading& leading, const RestoreGate& gate, const RunningClock& clock, const PlanOptions& plan,
+                         Duration keep_left_open)
     : leading_(leading),
       gate_(gate),
       clock_(clock),
       plan_(plan),
+      left_open_for_(keep_left_open),
       shares_(leading.names),
       job_(leading.jobs, {.name = "trash", .every = kTrashLookEvery}, [this] { return step(); }) {}
 
@@ -109,10 +111,11 @@ Task<Result<bool>> TrashKeeper::expire() {
   std::map<InodeNumber, std::uint64_t> dropped_from;
   for (const TrashRecord& entry : due) {
     expired_through_ = {entry.until, entry.id};
-    const Duration keep(entry.until - std::max<WallTime>(entry.time, 0));
+    Duration keep(entry.until - std::max<WallTime>(entry.time, 0));
+    // Only once, or one lapse after the other would hold it for ever.
+    if (lapse && entry.time <= *lapse && !entry.is_directory) keep += left_open_for_;
     bool goes =
         clock_.has_passed(keep, {Series::TrashEntries, entry.id, entry.time}) && !gate_.holds_inode(entry.inode);
-    if (lapse && entry.time <= *lapse && !entry.is_directory) goes = false;
     if (goes && entry.is_directory) {
       MENDFS_CO_TRY(const FolderRecord folder, leading_.names.folder(entry.inode));
       goes = folder.trash_count == dropped_from[entry.inode];

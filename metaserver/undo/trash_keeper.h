@@ -22,7 +22,9 @@ namespace mendfs::metaserver {
 
 class TrashKeeper {
  public:
-  TrashKeeper(Leading& leading, const RestoreGate& gate, const RunningClock& clock, const PlanOptions& plan);
+  /// `keep_left_open`: a file that a lapsed session may have open stays at most so much longer.
+  TrashKeeper(Leading& leading, const RestoreGate& gate, const RunningClock& clock, const PlanOptions& plan,
+              Duration keep_left_open);
 
  private:
   /// Dropped entries have freed this space, but the heartbeats do not show it yet.
@@ -61,6 +63,7 @@ class TrashKeeper {
   const RestoreGate& gate_;
   const RunningClock& clock_;
   const PlanOptions plan_;
+  const Duration left_open_for_;
   // One pass through the entries whose time is over by the wall clock.
   TrashEnd expired_through_;
   std::int64_t waiting_count_ = 0;  // they stay, by the running time

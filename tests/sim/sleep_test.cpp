@@ -176,6 +176,24 @@ TEST_CASE_METHOD(LayeredFiles, "the trash keeps a file that a suspended mount ma
   machine.loop().set_paused(false);
 }
 
+TEST_CASE_METHOD(LayeredFiles, "mounts that vanish one after the other do not hold the trash for ever", "[sleep]") {
+  keep_trash(20s);
+  remove("base");
+  std::vector<std::unique_ptr<client::Filesystem>> mounts;
+  std::vector<SimProcess*> machines;
+  // It may leave the trash just as one of them sleeps, and then waits for that one.
+  const Time leaves_at = world.now() + 20s + kUnlinkedKeptFor;
+  for (; world.now() < leaves_at + kUnlinkedKeptFor + 30s; world.run_for(15s)) {
+    machines.push_back(&cluster.new_client());
+    mounts.push_back(mount(*machines.back()));
+    world.run_for(8s);  // it says what it has open
+    machines.back()->loop().set_paused(true);
+    if (world.now() < leaves_at) CHECK_FALSE(stored().empty());
+  }
+  CHECK(stored().empty());
+  for (SimProcess* machine : machines) machine->loop().set_paused(false);
+}
+
 TEST_CASE_METHOD(LayeredFiles, "a lost session drops queued writes only for the truncate of another mount", "[sleep]") {
   const bool is_emptied_elsewhere = GENERATE(false, true);
   const auto later = std::chrono::milliseconds(GENERATE(range(0, 3000, 150)));

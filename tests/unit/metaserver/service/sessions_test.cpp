@@ -175,6 +175,28 @@ TEST_CASE("a session that lapses before its client has heard of it leaves what i
   CHECK_FALSE(has_deletion(cluster->node(0), inode));
 }
 
+TEST_CASE("files that a lapsed session has not seen do not cost it its own when the disks fill", "[sessions]") {
+  const auto cluster = mounted_cluster();
+  REQUIRE(cluster);
+  const auto leave_free = [&](std::uint64_t size) {
+    for (std::size_t i = 0; i < 3; ++i) cluster->node(i).free_bytes = size;
+  };
+  leave_free(1'000'000);
+  REQUIRE(cluster->mount(kSessionB, {}).ok());
+  const InodeNumber open = cluster->make(kSessionB, 1, "open").reply.inode;
+  const InodeNumber unseen = cluster->make(kSessionA, 1, "unseen").reply.inode;
+  REQUIRE(cluster->call(settle(kSessionA, 2, unseen, 600'000)).ok());
+  REQUIRE(cluster->call(remove_request(kSessionB, 2, "open")).ok());
+  REQUIRE(cluster->call(remove_request(kSessionA, 3, "unseen")).ok());
+  (void)cluster->renew(kSessionA);
+  (void)cluster->renew(kSessionA, {open, unseen});
+  cluster->live(kSessionA, 15s);
+  leave_free(200'000);
+  cluster->live(kSessionA, 15s);
+  CHECK(has_deletion(cluster->node(0), unseen));
+  CHECK_FALSE(has_deletion(cluster->node(0), open));
+}
+
 TEST_CASE("an unlinked file is not kept longer than a day, nor in space that is needed", "[sessions]") {
   for (const bool is_full : {false, true}) {
     const auto cluster = std::make_unique<Cluster>();
