@@ -288,6 +288,12 @@ TEST_CASE("a wiped dataserver moves although the leader has not yet missed it at
   CHECK(outcome.met.has(Ingredient::MoveServer));
 }
 
+TEST_CASE("a snapshot has the name from before a rename whose client died without the answer") {
+  const Outcome outcome = simulate(117858245002099);
+  CHECK(outcome.failure == "");
+  CHECK(outcome.met.has(Ingredient::Snapshots));
+}
+
 TEST_CASE("an excuse that each seed needs is beyond its bound", "[excuses]") {
   CHECK(excuse_bound("ENOSPC", 25) < 25);
   CHECK(excuse_bound("a new one", 25) < excuse_bound("ENOSPC", 25));

@@ -252,7 +252,8 @@ Task<std::optional<protocol::Attributes>> FileWorker::find(Journal::File* file) 
       if (!there.ok() || (file->inode != 0 && there->inode != file->inode)) continue;
       found = *there;
       journal_.excuse(name != file->name && name != file->new_name, "a rename went with the metaserver's power");
-      file->name = name;
+      // A snapshot may have the name from before. The time is one that no power cut goes back to.
+      if (name != file->name) file->old_names.emplace_back(Time{-1}, std::exchange(file->name, name));
     }
     if (file->in_doubt) continue;
     file->new_name.clear();
