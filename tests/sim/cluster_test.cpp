@@ -294,6 +294,10 @@ TEST_CASE("a snapshot has the name from before a rename whose client died withou
   CHECK(outcome.met.has(Ingredient::Snapshots));
 }
 
+TEST_CASE("smaller files fill the disks when none has room for a large one") {
+  CHECK(simulate(117858245003555).failure == "");
+}
+
 TEST_CASE("an excuse that each seed needs is beyond its bound", "[excuses]") {
   CHECK(excuse_bound("ENOSPC", 25) < 25);
   CHECK(excuse_bound("a new one", 25) < excuse_bound("ENOSPC", 25));

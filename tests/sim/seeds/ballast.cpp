@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <cstring>
+#include <utility>
 
 #include "env/future.h"
 
@@ -61,6 +62,12 @@ std::uint64_t capacity_for_blocks(Cluster& cluster, std::uint32_t copy_count) {
   return placement.capacity(copy_count);
 }
 
+/// Whether any one disk has room for such a file, with the hashes and records of its blocks.
+bool has_room_for(Cluster& cluster, std::uint64_t size) {
+  const Placement placement = cluster.placement();
+  return std::ranges::any_of(placement.disks, [&](const auto& disk) { return disk.second.free >= size + size / 4; });
+}
+
 }  // namespace
 
 Task<Result<protocol::Attributes>> Ballast::add(client::Filesystem& filesystem, std::uint32_t size) {
@@ -86,7 +93,8 @@ Task<Result<protocol::Attributes>> Ballast::add(client::Filesystem& filesystem, 
 Task<std::string> Ballast::fill(Loop& loop, client::Filesystem& filesystem, std::uint32_t copy_count,
                                 std::uint64_t percent, std::size_t count_max, Journal* excuses) {
   const std::uint64_t capacity = cluster_.placement().capacity(copy_count);
-  const std::uint64_t size = std::min(kBallastSizeMax, capacity / copy_count / kFilesInFullCluster);
+  std::uint64_t size = std::min(kBallastSizeMax, capacity / copy_count / kFilesInFullCluster);
+  bool is_small = false;
   Time worked = loop.now();
   for (std::size_t added = 0; added < count_max;) {
     const std::uint64_t wanted = capacity_for_blocks(cluster_, copy_count) * percent;
@@ -100,6 +108,12 @@ Task<std::string> Ballast::fill(Loop& loop, client::Filesystem& filesystem, std:
       const bool is_full = made.code() == ErrorCode::NoSpace &&
                            (cluster_.placement().used() + bytes_of_records(cluster_)) * 100 >= wanted;
       if (excuses != nullptr && excuses->excuse(is_full, "records of files and layers have filled the disks")) break;
+      // A file can be a tenth of such a small disk. If none has room for one, smaller files must still fit.
+      if (made.code() == ErrorCode::NoSpace && !has_room_for(cluster_, size) && !std::exchange(is_small, true)) {
+        size /= 4;
+        worked = loop.now();
+        continue;
+      }
       co_return fmt::format("writes fail although only {} of {} bytes are used: {}; {}", cluster_.placement().used(),
                             capacity, made.error().message, cluster_.describe());
     }
