@@ -298,6 +298,12 @@ TEST_CASE("smaller files fill the disks when none has room for a large one") {
   CHECK(simulate(117858245003555).failure == "");
 }
 
+TEST_CASE("a received snapshot goes on lacking a file that could not be read when it was sent") {
+  const Outcome outcome = simulate(117858245003745);
+  CHECK(outcome.failure == "");
+  CHECK(outcome.excused.contains("EIO while a former holder has the only good copy"));
+}
+
 TEST_CASE("an excuse that each seed needs is beyond its bound", "[excuses]") {
   CHECK(excuse_bound("ENOSPC", 25) < 25);
   CHECK(excuse_bound("a new one", 25) < excuse_bound("ENOSPC", 25));

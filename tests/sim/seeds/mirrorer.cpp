@@ -261,7 +261,8 @@ Task<void> Mirrorer::compare(Loop& loop, client::Filesystem& files, Direction* d
     const bool is_known = direction->sent.contains(snapshot.name);
     if (is_known && !again) continue;
     if (!snapshot.lacking().empty()) {
-      if (!excuse_unreadable(ErrorCode::Io, Time()))
+      // It is judged once: it goes on lacking the file when the damage is mended.
+      if (direction->lacking.insert(snapshot.name).second && !excuse_unreadable(ErrorCode::Io, Time()))
         journal_.fail(snapshot.name + " lacks " + snapshot.lacking().front());
       continue;
     }

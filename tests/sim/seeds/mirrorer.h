@@ -6,6 +6,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -46,6 +47,7 @@ class Mirrorer {
     std::string from;
     std::string to;
     std::map<std::string, TreeText> sent = {};  // by the name of the snapshot
+    std::set<std::string> lacking = {};         // received snapshots without a file that could not be read
     bool needs_force = false;
     bool is_interrupted = false;
   };
