@@ -304,6 +304,12 @@ TEST_CASE("a received snapshot goes on lacking a file that could not be read whe
   CHECK(outcome.excused.contains("EIO while a former holder has the only good copy"));
 }
 
+TEST_CASE("the first file of the sharers is written once a full dataserver has room") {
+  const Outcome outcome = simulate(117858245005660);
+  CHECK(outcome.failure == "");
+  CHECK(outcome.excused.contains("users wait for a full dataserver"));
+}
+
 TEST_CASE("an excuse that each seed needs is beyond its bound", "[excuses]") {
   CHECK(excuse_bound("ENOSPC", 25) < 25);
   CHECK(excuse_bound("a new one", 25) < excuse_bound("ENOSPC", 25));

@@ -127,7 +127,13 @@ class Run {
     const auto is_made = [&] { return is_all_made(); };
     for (int tries = 0; shape_.is_full && tries < 6 && !world_.run_until(is_made, 10s); ++tries)
       perform("making room to begin", &Run::make_room);
-    if (!world_.run_until(is_made, 60s)) journal_.fail("the filesystem cannot be mounted: " + describe());
+    // runbook.md, "A disk is full": "Writes to files with blocks on it fail with ENOSPC". "Delete files."
+    while (!world_.run_until(is_made, 60s) && shape_.is_full && full_percent_ > kFullPercent / 4 &&
+           journal_.excuse(has_full_disk(), "users wait for a full dataserver")) {
+      full_percent_ -= kFullPercent / 4;
+      perform("making more room to begin", &Run::make_room);
+    }
+    if (!is_made()) journal_.fail("the users cannot make their first files: " + describe());
     if (undoer_) undoer_->start();
     if (snapshotter_) snapshotter_->start();
     if (shape_.has(Ingredient::Mirrors)) start_mirrorer();
@@ -250,6 +256,10 @@ class Run {
   bool is_all_made() const {
     if (has_lockers_ && journal_.locked.inode == 0) return false;
     return journal_.files.size() >= users_.writer_count() && (!has_sharers_ || journal_.shared.inode != 0);
+  }
+
+  bool has_full_disk() {
+    return std::ranges::any_of(cluster_.placement().disks, [](const auto& disk) { return disk.second.free == 0; });
   }
 
   bool stuck_or_done() const { return !journal_.failure.empty() || users_.done(); }
