@@ -887,6 +887,38 @@ TEST_CASE_METHOD(Restores, "a checkpoint with a migration's copy does not free t
   CHECK(content("base") == base);
 }
 
+TEST_CASE_METHOD(Restores, "a restore keeps an open file that has no name and no rights", "[way_back]") {
+  const bool is_written = GENERATE(true, false);
+  CAPTURE(is_written);
+  put("clone", "");
+  const std::unique_ptr<client::Filesystem> holder = mount(cluster.new_client());
+  const client::HandleId handle = open(*holder, "base", is_written);
+  protocol::SetAttributesRequest no_rights;
+  no_rights.inode = attributes("base").inode;
+  no_rights.mode = 0;
+  REQUIRE(run(world, filesystem->set_attributes(no_rights)).ok());
+  remove("base");
+  std::string checkpoint = make_checkpoint();
+  if (is_written) {
+    checkpoint = go_to(checkpoint);
+    world.run_for(5s);
+    write_at(*holder, handle, 0, "new");
+    REQUIRE(run(world, holder->fsync(handle, false)).ok());
+    base = with(base, 0, "new");
+  } else {
+    const client::HandleId clone = open(*holder, "clone", true);
+    REQUIRE(run(world, holder->clone(*holder->offer(handle), clone)).ok());
+    sync_and_close(*holder, clone);
+    world.run_for(5s);
+  }
+  go_to(checkpoint);
+  REQUIRE(accept());
+  world.run_for(30s);
+  CHECK(content(no_rights.inode) == base);
+  CHECK(read_all(*holder, handle) == base);
+  holder->release(handle);
+}
+
 TEST_CASE_METHOD(Restores, "a restore finds a migrated file although its old dataserver was wiped", "[way_back]") {
   const auto finish = [&] { REQUIRE(world.run_until([&] { return !human.is_busy() && cluster.healthy(); }, 300s)); };
   const auto migrate_to = [&](std::uint32_t copies, std::uint32_t block_size) {

@@ -20,7 +20,8 @@ namespace {
 /// the file's now, so no dataserver may hear that they are gone.
 Result<void> forget_copy(Context& context, InodeNumber number) {
   MENDFS_TRY(const std::optional<InodeRecord> found, context.state.get_record<InodeRecord>(keys::inode(number)));
-  if (!found || !is_migration_copy(*found)) return {};
+  const auto is_copy = level_in_use() >= 18 ? is_migration_copy : may_be_migration_copy;
+  if (!found || !is_copy(*found)) return {};
   MENDFS_TRY_VOID(apply_body(context, DeleteInode{.inode = number}));
   MENDFS_TRY_VOID(apply_body(context, ForgetInode{.inode = number}));
   return {};
