@@ -182,6 +182,7 @@ std::optional<Space> DiskUse::space(const Topology& topology, const Redundancy& 
   const double block_size = setting.block_size;
   const double without_digests = block_size / (block_size + static_cast<double>(sizeof(Digest)));
   Space found{.free = static_cast<std::uint64_t>(topology.writable(setting, among, room) * without_digests)};
+  found.is_partial = among.size() < members_.size();
   for (const auto& [range, one_copy] : range_bytes_) found.used += static_cast<std::uint64_t>(one_copy);
   return found;
 }

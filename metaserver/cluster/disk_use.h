@@ -16,8 +16,9 @@ namespace mendfs::metaserver {
 
 /// These are bytes of files. The trash counts as used, unlike in `df`: see without_trash().
 struct Space {
-  std::uint64_t used = 0;  // one copy of everything
-  std::uint64_t free = 0;  // can be written
+  std::uint64_t used = 0;   // one copy of everything
+  std::uint64_t free = 0;   // can be written
+  bool is_partial = false;  // a dataserver has not answered this leader yet, and is left out
 };
 
 class DiskUse {

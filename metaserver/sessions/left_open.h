@@ -3,14 +3,11 @@
 // that nobody needs. Pure; loop thread only.
 #pragma once
 
-#include <algorithm>
 #include <chrono>
 #include <cstdint>
 #include <functional>
 #include <map>
-#include <optional>
 #include <set>
-#include <utility>
 #include <vector>
 
 #include "block/types.h"
@@ -23,49 +20,31 @@ class LeftOpen {
   static constexpr auto kKeptFor = std::chrono::hours(24);
 
   struct Files {
-    WallTime since = 0;       // when the session lapsed
-    std::uint64_t fence = 0;  // that it got then
-    std::map<InodeNumber, std::uint64_t> sizes;
+    WallTime since = 0;            // when the session lapsed
+    std::uint64_t fence = 0;       // that it got then
+    std::set<InodeNumber> known;   // it had heard of these
+    std::set<InodeNumber> others;  // it has only not ruled these out
   };
 
-  void keep(const SessionId& session, Files files) {
-    if (!files.sizes.empty()) sessions_[session] = std::move(files);
-  }
+  void keep(const SessionId& session, Files files);
   /// They are kept no longer, or another session of the same client goes on with them.
-  std::vector<InodeNumber> end(const SessionId& session) {
-    const auto files = sessions_.extract(session);
-    if (files.empty()) return {};
-    std::vector<InodeNumber> inodes;
-    for (const auto& [inode, size] : files.mapped().sizes) inodes.push_back(inode);
-    return inodes;
-  }
+  std::vector<InodeNumber> end(const SessionId& session);
 
-  bool empty() const { return sessions_.empty(); }
-  bool has(InodeNumber inode) const {
-    return std::any_of(sessions_.begin(), sessions_.end(),
-                       [&](const auto& entry) { return entry.second.sizes.contains(inode); });
-  }
+  bool has(InodeNumber inode) const { return sizes_.contains(inode); }
+  std::vector<SessionId> sessions_where(const std::function<bool(const Files&)>& is_wanted) const;
 
-  /// The sessions whose files are kept no longer: those whose time is over, and as many of the next ones that
-  /// the files of the others use no more than there is free. `free_bytes`: nothing if nobody knows.
-  std::vector<SessionId> to_give_up(const std::function<bool(const Files&)>& is_over,
-                                    std::optional<std::uint64_t> free_bytes) const {
-    std::vector<std::pair<std::uint64_t, SessionId>> newest_first;
-    for (const auto& [session, files] : sessions_) newest_first.emplace_back(files.fence, session);
-    std::sort(newest_first.rbegin(), newest_first.rend());
-    std::vector<SessionId> given_up;
-    std::set<InodeNumber> counted;  // sessions that lapse together keep much the same files
-    std::uint64_t used = 0;
-    for (const auto& [fence, session] : newest_first) {
-      for (const auto& [inode, size] : sessions_.at(session).sizes)
-        if (counted.insert(inode).second) used += size;
-      if (is_over(sessions_.at(session)) || (free_bytes && used > *free_bytes)) given_up.push_back(session);
-    }
-    return given_up;
-  }
+  /// Names all files in turn, again and again: a session that lives may still write them.
+  std::vector<InodeNumber> next_to_measure(std::size_t count_max);
+  /// Until the first call, the file counts as empty.
+  void set_size(InodeNumber inode, std::uint64_t size);
+  /// Gives up files until the rest uses no more than `free_bytes`. Known files stay before others, and then those of
+  /// the session that lapsed last. Returns whether any was given up.
+  bool fit_into(std::uint64_t free_bytes);
 
  private:
   std::map<SessionId, Files> sessions_;
+  std::map<InodeNumber, std::uint64_t> sizes_;  // of each file that some session keeps
+  InodeNumber measured_up_to_ = 0;
 };
 
 }  // namespace mendfs::metaserver

@@ -18,10 +18,9 @@ namespace {
 constexpr std::size_t kOrphansPerRenewal = 8192;
 /// The changes of users wait behind so many deletions.
 constexpr std::size_t kDeletedAtOnce = 128;
-/// Of the files that a lapsed session may never have seen. All of a session's files are given up together, so these
-/// must leave most of the free space to others.
-constexpr std::size_t kUnseenKeptMax = 1024;
-constexpr std::uint64_t kUnseenPartOfFree = 16;
+constexpr std::size_t kSizesAtOnce = 256;
+/// After a power cut, the dataservers with free space may be the last to come back.
+constexpr auto kSpaceAwaitedFor = std::chrono::minutes(10);
 constexpr std::size_t kRecoveriesAtOnce = 256;
 constexpr std::size_t kMountEventsMax = 1000;
 constexpr auto kTakeOverLookEvery = std::chrono::milliseconds(10);
@@ -58,11 +57,6 @@ std::vector<InodeNumber> first_orphans(Namespace& names, std::size_t count_max,
     after = page->back();
   }
   return found;
-}
-
-std::uint64_t size_of_orphan(Namespace& names, InodeNumber inode) {
-  const Result<protocol::Attributes> attributes = names.attributes(inode);
-  return attributes.ok() ? attributes->size : 0;
 }
 
 }  // namespace
@@ -143,6 +137,7 @@ Task<void> SessionKeeper::run() {
   while (!leading_.submitter.failure()) {
     co_await end_lapsed();
     recover_sizes();
+    co_await fit_left_open();
     co_await give_up_left_open();
     co_await delete_orphans();
     co_await sleep_for(leading_.loop, timing::kSessionLookEvery);
@@ -156,12 +151,7 @@ Task<void> SessionKeeper::end_lapsed() {
   const std::vector<SessionId> lapsed = leases_.lapsed(leading_.loop.now());
   for (const SessionId& session : lapsed) {
     record_event(answers::MountEvent::kVanished, session);
-    std::vector<InodeNumber> kept = to_keep_for(session);
-    // The trash waits for the sessions that have left something open, and has too many files to list. The root, which
-    // is never deleted, stands for them.
-    const Result<TrashTotals> trash = leading_.names.trash_totals();
-    if (kept.empty() && (!trash.ok() || trash->count > 0)) kept.push_back(kRootInode);
-    const Result<void> fenced = co_await fence(session, std::move(kept));
+    const Result<void> fenced = co_await fence(session, to_keep_for(session));
     if (!fenced.ok()) co_return;
   }
 }
@@ -240,43 +230,50 @@ std::vector<InodeNumber> SessionKeeper::may_have_open(const SessionId& session) 
 }
 
 /// Only the session's own word rules a file out: an open file leaves its cache with each change by another session and
-/// each start of the metaserver, and nobody is asked about what the gate holds.
+/// each start of the metaserver, and nobody is asked about what the gate holds. Returns the list of a LeftOpenRecord.
 std::vector<InodeNumber> SessionKeeper::to_keep_for(const SessionId& session) {
   std::vector<InodeNumber> kept = may_have_open(session);
-  const std::set<InodeNumber> likely(kept.begin(), kept.end());
+  const std::set<InodeNumber> known(kept.begin(), kept.end());
   const std::vector<InodeNumber> others =
-      first_orphans(leading_.names, std::min(kUnseenKeptMax, kOrphansPerRenewal - kept.size()),
-                    [&](InodeNumber inode) { return !likely.contains(inode) && !poll_.has_let_go(session, inode); });
-  if (others.empty()) return kept;
-  const Result<std::optional<Space>> space = space_.measure();
-  std::uint64_t room = space.ok() && *space ? (*space)->free : UINT64_MAX;
-  for (const InodeNumber inode : likely) room -= std::min(room, size_of_orphan(leading_.names, inode));
-  room /= kUnseenPartOfFree;
-  for (const InodeNumber inode : others) {
-    const std::uint64_t size = size_of_orphan(leading_.names, inode);
-    if (size > room) continue;
-    room -= size;
-    kept.push_back(inode);
-  }
+      first_orphans(leading_.names, kOrphansPerRenewal - kept.size(),
+                    [&](InodeNumber inode) { return !known.contains(inode) && !poll_.has_let_go(session, inode); });
+  // The trash waits for the sessions that have a list, and has too many files to put on it.
+  const Result<TrashTotals> trash = leading_.names.trash_totals();
+  if (!others.empty() || !trash.ok() || trash->count > 0) kept.push_back(kRootInode);
+  kept.insert(kept.end(), others.begin(), others.end());
   return kept;
 }
 
 void SessionKeeper::keep_left_open(const LeftOpenInfo& left, std::uint64_t fence) {
-  LeftOpen::Files files{.since = left.since, .fence = fence, .sizes = {}};
-  for (const InodeNumber inode : left.inodes) files.sizes[inode] = size_of_orphan(leading_.names, inode);
+  if (left.inodes.empty()) return;
+  const auto root = std::ranges::find(left.inodes, kRootInode);
+  LeftOpen::Files files{
+      .since = left.since, .fence = fence, .known = {left.inodes.begin(), root}, .others = {root, left.inodes.end()}};
+  files.others.erase(kRootInode);
   left_open_.keep(left.session, std::move(files));
 }
 
-Task<void> SessionKeeper::give_up_left_open() {
-  if (left_open_.empty()) co_return;
-  const Result<std::optional<Space>> space = space_.measure();
-  if (!space.ok()) co_return;
-  std::optional<std::uint64_t> free_bytes;
-  if (*space) free_bytes = (*space)->free;
-  const auto is_over = [this](const LeftOpen::Files& files) {
-    return clock_.has_passed(left_open_for_, {Series::Fences, files.fence, files.since});
+/// This needs no command: for the next leader, a file that is gone has no size.
+Task<void> SessionKeeper::fit_left_open() {
+  const std::vector<InodeNumber> inodes = left_open_.next_to_measure(kSizesAtOnce);
+  if (inodes.empty()) co_return;
+  const auto size_of = [this](InodeNumber inode) {
+    const Result<protocol::Attributes> attributes = leading_.names.attributes(inode);
+    return attributes.ok() ? attributes->size : 0;
   };
-  const std::vector<SessionId> sessions = left_open_.to_give_up(is_over, free_bytes);
+  co_await leading_.names.load_each(inodes, size_of);
+  for (const InodeNumber inode : inodes) left_open_.set_size(inode, size_of(inode));
+  const Result<std::optional<Space>> space = space_.measure();
+  if (!space.ok() || !*space) co_return;
+  if ((*space)->is_partial && leading_.loop.now() < started_at_ + kSpaceAwaitedFor) co_return;
+  if (left_open_.fit_into((*space)->free))
+    leading_.env.log.warn("deleted files that a lapsed session may have open are given up: space is short");
+}
+
+Task<void> SessionKeeper::give_up_left_open() {
+  const std::vector<SessionId> sessions = left_open_.sessions_where([this](const LeftOpen::Files& files) {
+    return clock_.has_passed(left_open_for_, {Series::Fences, files.fence, files.since});
+  });
   for (const SessionId& session : sessions) {
     rare_branch<"fence: files that a lapsed mount left open are given up">();
     Command::Body body = FenceSession{.session = session, .left_open = {}};

@@ -75,6 +75,7 @@ class SessionKeeper {
   std::vector<InodeNumber> may_have_open(const SessionId& session);
   std::vector<InodeNumber> to_keep_for(const SessionId& session);
   void keep_left_open(const LeftOpenInfo& left, std::uint64_t fence);
+  Task<void> fit_left_open();
   Task<void> give_up_left_open();
   void recover_sizes();
   Task<void> recover_ring(RingNumber number, std::vector<PendingRecovery> pending);

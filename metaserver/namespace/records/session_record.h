@@ -26,7 +26,8 @@ struct SessionRecord {
   }
 };
 
-/// What a lapsed session may have open and has no name any more.
+/// What a lapsed session may have open and has no name any more. First come the files that it had heard of. The root
+/// may follow, and behind it the files that it has only not ruled out.
 struct LeftOpenRecord {
   WallTime since = 0;  // when it lapsed
   std::vector<InodeNumber> inodes;

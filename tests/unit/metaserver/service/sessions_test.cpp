@@ -175,26 +175,70 @@ TEST_CASE("a session that lapses before its client has heard of it leaves what i
   CHECK_FALSE(has_deletion(cluster->node(0), inode));
 }
 
-TEST_CASE("files that a lapsed session has not seen do not cost it its own when the disks fill", "[sessions]") {
+TEST_CASE("files that a lapsed session has not seen are the first to go when the disks fill", "[sessions]") {
+  const bool restarts = GENERATE(false, true);
   const auto cluster = mounted_cluster();
   REQUIRE(cluster);
   const auto leave_free = [&](std::uint64_t size) {
     for (std::size_t i = 0; i < 3; ++i) cluster->node(i).free_bytes = size;
   };
-  leave_free(1'000'000);
+  leave_free(300'000);
   REQUIRE(cluster->mount(kSessionB, {}).ok());
-  const InodeNumber open = cluster->make(kSessionB, 1, "open").reply.inode;
   const InodeNumber unseen = cluster->make(kSessionA, 1, "unseen").reply.inode;
-  REQUIRE(cluster->call(settle(kSessionA, 2, unseen, 600'000)).ok());
-  REQUIRE(cluster->call(remove_request(kSessionB, 2, "open")).ok());
+  const InodeNumber open = cluster->make(kSessionB, 1, "open").reply.inode;
+  REQUIRE(cluster->call(settle(kSessionA, 2, unseen, 200'000)).ok());
+  REQUIRE(cluster->call(settle(kSessionB, 2, open, 150'000)).ok());
+  REQUIRE(cluster->call(remove_request(kSessionB, 3, "open")).ok());
   REQUIRE(cluster->call(remove_request(kSessionA, 3, "unseen")).ok());
-  (void)cluster->renew(kSessionA);
-  (void)cluster->renew(kSessionA, {open, unseen});
-  cluster->live(kSessionA, 15s);
+  const auto live = [&] {
+    (void)cluster->renew(kSessionA);
+    (void)cluster->renew(kSessionA, {open, unseen});
+    cluster->live(kSessionA, 15s);
+  };
+  live();
+  CHECK_FALSE(has_deletion(cluster->node(0), unseen));
+  if (restarts) {
+    cluster->kill_server();
+    REQUIRE(cluster->start_server().ok());
+  }
   leave_free(200'000);
-  cluster->live(kSessionA, 15s);
+  live();
   CHECK(has_deletion(cluster->node(0), unseen));
   CHECK_FALSE(has_deletion(cluster->node(0), open));
+}
+
+TEST_CASE("a file that grows after the lapse is not kept in space that is needed", "[sessions]") {
+  const auto cluster = mounted_cluster();
+  REQUIRE(cluster);
+  REQUIRE(cluster->mount(kSessionB, {}).ok());
+  const InodeNumber inode = cluster->make(kSessionA, 1, "scratch").reply.inode;
+  REQUIRE(cluster->call(remove_request(kSessionA, 2, "scratch")).ok());
+  cluster->live(kSessionA, 15s);
+  REQUIRE(cluster->call(settle(kSessionA, 3, inode, 500)).ok());
+  (void)cluster->renew(kSessionA, {inode});
+  cluster->live(kSessionA, 5s);
+  CHECK_FALSE(has_deletion(cluster->node(0), inode));
+  for (std::size_t i = 0; i < 3; ++i) cluster->node(i).free_bytes = 100;
+  cluster->live(kSessionA, 5s);
+  CHECK(has_deletion(cluster->node(0), inode));
+}
+
+TEST_CASE("a new leader waits for all dataservers before it finds no space for an unlinked file", "[sessions]") {
+  const auto cluster = mounted_cluster();
+  REQUIRE(cluster);
+  const InodeNumber inode = cluster->make(kSessionA, 1, "a").reply.inode;
+  REQUIRE(cluster->call(settle(kSessionA, 2, inode, 500)).ok());
+  REQUIRE(cluster->call(remove_request(kSessionA, 3, "a")).ok());
+  cluster->world().run_for(20s);
+  cluster->node(0).free_bytes = 100;
+  cluster->kill_server();
+  cluster->kill_node(2);
+  REQUIRE(cluster->start_server().ok());
+  const bool are_back_in_time = GENERATE(true, false);
+  cluster->world().run_for(are_back_in_time ? 5min : 11min);
+  cluster->start_node(2);
+  cluster->world().run_for(20s);
+  CHECK(has_deletion(cluster->node(0), inode) == !are_back_in_time);
 }
 
 TEST_CASE("an unlinked file is not kept longer than a day, nor in space that is needed", "[sessions]") {

@@ -58,24 +58,41 @@ TEST_CASE("a session may have open what it was asked about and has not let go of
   CHECK_FALSE(poll.may_have_open(kB, 7));
 }
 
-TEST_CASE("files are kept for lapsed sessions, not for ever, and only in space that nobody needs", "[orphans]") {
+TEST_CASE("files are kept for lapsed sessions until they end", "[orphans]") {
   LeftOpen left;
-  left.keep(kA, {.since = 100, .fence = 1, .sizes = {{7, 50}, {8, 30}}});
-  left.keep(kB, {.since = 20, .fence = 2, .sizes = {{8, 30}}});
-  left.keep({3, 3}, {.since = 300, .fence = 3, .sizes = {}});
-  CHECK(left.has(7));
-  CHECK_FALSE(left.has(9));
-  const auto none = [](const LeftOpen::Files&) { return false; };
-  const auto first = [](const LeftOpen::Files& files) { return files.fence == 1; };
-  CHECK(left.to_give_up(none, std::nullopt).empty());
-  CHECK(left.to_give_up(none, 80).empty());  // a file counts once
-  CHECK(left.to_give_up(first, 80) == std::vector<SessionId>{kA});
-  CHECK(left.to_give_up(none, 79) == std::vector<SessionId>{kA});  // who has been away longest
-  CHECK(left.to_give_up(none, 29) == std::vector<SessionId>{kB, kA});
-  CHECK(left.end(kA) == std::vector<InodeNumber>{7, 8});
+  left.keep(kA, {.since = 100, .fence = 1, .known = {9}, .others = {7, 8}});
+  left.keep(kB, {.since = 20, .fence = 2, .known = {8}, .others = {}});
+  CHECK((left.has(7) && left.has(9)));
+  CHECK_FALSE(left.has(10));
+  CHECK(left.sessions_where([](const LeftOpen::Files& files) { return files.fence == 1; }) == std::vector{kA});
+  CHECK(left.next_to_measure(2) == std::vector<InodeNumber>{7, 8});
+  CHECK(left.next_to_measure(2) == std::vector<InodeNumber>{9});
+  CHECK(left.next_to_measure(2) == std::vector<InodeNumber>{7, 8});
+  CHECK(left.end(kA) == std::vector<InodeNumber>{7, 8, 9});
   CHECK(left.end(kA).empty());
   CHECK_FALSE(left.has(7));
   CHECK(left.has(8));
+  left.set_size(7, 30);
+  CHECK_FALSE(left.has(7));
+}
+
+TEST_CASE("files are kept for lapsed sessions only in space that nobody needs", "[orphans]") {
+  LeftOpen left;
+  left.keep(kA, {.since = 100, .fence = 1, .known = {6, 7}, .others = {}});
+  left.keep(kB, {.since = 20, .fence = 2, .known = {7, 8}, .others = {4, 5, 6}});
+  for (const InodeNumber inode : std::vector<InodeNumber>{4, 6, 7, 8}) left.set_size(inode, inode == 4 ? 40 : 10);
+  const auto kept = [&] {
+    std::vector<InodeNumber> inodes{4, 5, 6, 7, 8};
+    std::erase_if(inodes, [&](InodeNumber inode) { return !left.has(inode); });
+    return inodes;
+  };
+  CHECK_FALSE(left.fit_into(70));  // a file counts once
+  CHECK(left.fit_into(69));
+  CHECK(kept() == std::vector<InodeNumber>{5, 6, 7, 8});
+  CHECK(left.fit_into(29));
+  CHECK(kept() == std::vector<InodeNumber>{5, 7, 8});  // who has been away longest loses first
+  CHECK(left.fit_into(0));
+  CHECK(kept() == std::vector<InodeNumber>{5});  // its size is not known yet
 }
 
 TEST_CASE("only what was asked can be answered", "[orphans]") {
