@@ -253,13 +253,13 @@ void SessionKeeper::keep_left_open(const LeftOpenInfo& left, std::uint64_t fence
   left_open_.keep(left.session, std::move(files));
 }
 
-/// This needs no command: for the next leader, a file that is gone has no size.
+/// This needs no command: for the next leader, a file that is gone, or only in snapshots, has no size.
 Task<void> SessionKeeper::fit_left_open() {
   const std::vector<InodeNumber> inodes = left_open_.next_to_measure(kSizesAtOnce);
   if (inodes.empty()) co_return;
   const auto size_of = [this](InodeNumber inode) {
-    const Result<protocol::Attributes> attributes = leading_.names.attributes(inode);
-    return attributes.ok() ? attributes->size : 0;
+    const Result<InodeRecord> file = leading_.names.record(inode);
+    return file.ok() && !file->snapshots.is_held ? file->attributes.size : 0;
   };
   co_await leading_.names.load_each(inodes, size_of);
   for (const InodeNumber inode : inodes) left_open_.set_size(inode, size_of(inode));
