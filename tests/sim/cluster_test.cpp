@@ -310,6 +310,18 @@ TEST_CASE("the first file of the sharers is written once a full dataserver has r
   CHECK(outcome.excused.contains("users wait for a full dataserver"));
 }
 
+TEST_CASE("fsync reports that a power cut has taken a truncate to the same size") {
+  const Outcome outcome = simulate(304787135000547);
+  CHECK(outcome.failure == "");
+  CHECK(outcome.excused.contains("fsync says EIO after the metaserver lost power"));
+}
+
+TEST_CASE("a filesystem is made although its first leaders end before their reservations") {
+  const Outcome outcome = simulate(304787135003083);
+  CHECK(outcome.failure == "");
+  CHECK(outcome.excused.contains("new leaders wait for reserved dataservers"));
+}
+
 TEST_CASE("an excuse that each seed needs is beyond its bound", "[excuses]") {
   CHECK(excuse_bound("ENOSPC", 25) < 25);
   CHECK(excuse_bound("a new one", 25) < excuse_bound("ENOSPC", 25));

@@ -208,6 +208,8 @@ Task<bool> FileWorker::truncate_to(Mine& mine, std::uint64_t size, bool grows) {
   begin(fmt::format("cutting {} to {}", mine.file->name, size));
   Journal::File& file = *mine.file;
   if (grows) file.grown = Time::max();
+  // That cuts nothing, and only sets the mtime. A power cut can take it, as it can a mode.
+  if (size == file.model.size() && !mine.mode_set) mine.mode_set = journal_.meta_losses;
   file.model.truncate(size);
   const FileModel::Mark mark = file.model.mark();
   const std::uint64_t losses = journal_.meta_losses;

@@ -123,6 +123,7 @@ class Run {
     if (undoer_) perform("setting a trash", &Run::prepare_undoer);
     if (shape_.is_full) perform("filling the disks", &Run::fill);
     start_users();
+    if (!first_mounted_at_) first_mounted_at_ = world_.now();
     // The ring is made in peace: making it needs every server at once.
     const auto is_made = [&] { return is_all_made(); };
     for (int tries = 0; shape_.is_full && tries < 6 && !world_.run_until(is_made, 10s); ++tries)
@@ -425,15 +426,26 @@ class Run {
     scope.spawn(detail::keep_end(with_mount(cluster_.new_client(), job), &done));
     // The job may give commands, which move the deadline.
     while (!world_.run_until([&] { return done || !journal_.failure.empty(); }, patience() + kAuditSpeaksWithin)) {
-      if (relieve_a_spare()) begin_settling();
+      if (relieve_a_spare() || has_waited_for_reservations()) begin_settling();
       if (patience() <= -kAuditSpeaksWithin) journal_.fail(fmt::format("{} is stuck: {}", what, describe()));
     }
+  }
+
+  /// protocol.md: "The leader reserves them for 30 s, which a new leader must wait out." Where messages are lost, one
+  /// leader after the other may end sooner.
+  bool has_waited_for_reservations() {
+    const Time mounted = first_mounted_at_.value_or(world_.now());
+    const bool is_late = mounted > deadline_ - kSettlesWithin + timing::kReserveTimeout;
+    const bool may_change = shape_.has(Ingredient::LostMessages) && cluster_.member_count() > 1;
+    return journal_.excuse(may_change && is_late && mounted < Time{} + 4 * kSettlesWithin,
+                           "new leaders wait for reserved dataservers");
   }
 
   Task<void> with_mount(SimProcess& machine, Job job) {
     Env& env = machine.env();
     const std::unique_ptr<client::Filesystem> filesystem =
         co_await mount_patiently(env, cluster_.mount_options(machine));
+    if (!first_mounted_at_) first_mounted_at_ = world_.now();
     co_await (this->*job)(env, *filesystem);
     co_await filesystem->unmount(env.loop.now() + 5s);
   }
@@ -916,7 +928,8 @@ class Run {
   bool has_lockers_;                // mounts that lock the same file
   std::set<InodeNumber> lost_;      // these may become orphans
   Ranges compared_;                 // of the file whose copies were compared last
-  Time deadline_{};                 // see kSettlesWithin
+  std::optional<Time> first_mounted_at_;
+  Time deadline_{};  // see kSettlesWithin
   std::uint64_t full_percent_ = kFullPercent;
   bool has_grown_ = false;         // the disks
   std::set<Slot> relieved_slots_;  // Each disk gets space for its spare file only once.
