@@ -310,7 +310,13 @@ Task<void> Snapshotter::check_diff(client::Filesystem& filesystem, const Kept* e
     }
     request.after = page->next;
   } while (!request.after.empty());
-  if (!expected.empty()) journal_.fail(fmt::format("{} lacks {}", what, expected.begin()->first));
+  if (!expected.empty()) {
+    const std::string& path = expected.begin()->first;
+    const auto in = [&path](const Kept* kept) {
+      return kept->tree.contains(path) ? describe_frozen(kept->tree.at(path)) : "nothing";
+    };
+    journal_.fail(fmt::format("{} lacks {}: first {}, then {}", what, path, in(earlier), in(later)));
+  }
   has_diffed_ = true;
 }
 
