@@ -299,6 +299,34 @@ TEST_CASE("a time that was set on an open file outlives the worker", "[successio
   CHECK(run(mount.world, mount.filesystem->get_attributes(mount.inode))->mtime == 12345);
 }
 
+TEST_CASE("a close after an upgrade tells of bytes that arrived after their report", "[succession]") {
+  Workers mount;
+  const auto content_change = [&] {
+    return run(mount.world, mount.filesystem->get_attributes(mount.inode))->content_change;
+  };
+  const auto pause_dataservers = [&](bool are_paused) {
+    for (Slot slot = 0; slot < 3; ++slot) mount.cluster.data(slot).loop().set_paused(are_paused);
+  };
+  REQUIRE(mount.put(0, "old") == ErrorCode::Ok);
+  REQUIRE(mount.sync() == ErrorCode::Ok);
+  const std::uint64_t written = content_change();
+  // The report for this write also has the time of the next one.
+  REQUIRE(mount.put(3, "er") == ErrorCode::Ok);
+  mount.deliver();
+  pause_dataservers(true);
+  REQUIRE(mount.put(0, "new") == ErrorCode::Ok);
+  mount.world.run_for(1500ms);
+  const std::uint64_t reported = content_change();
+  REQUIRE(reported > written);
+  pause_dataservers(false);
+  mount.deliver();
+  mount.change(GENERATE(true, false));
+  mount.world.run_for(2s);
+  mount.fs().release(mount.handle);
+  mount.world.run_for(2s);
+  CHECK(content_change() > reported);
+}
+
 TEST_CASE("no worker serves while a dataserver may take a late write of the dead one", "[succession]") {
   Workers mount;
   mount.cluster.data(0).power_cut();  // nobody can tell that from a partition

@@ -264,7 +264,10 @@ void Handles::inherit(HandleId id, const HandleNote& note) {
   handles_.emplace(id, handle);
   number_from((id >> 5) + 1);
   ++handle->file->use_.handle_count;
-  if (handle->is_writer()) ++handle->file->use_.writer_count;
+  if (!handle->is_writer()) return;
+  ++handle->file->use_.writer_count;
+  // Bytes may have arrived after the last report. Only a close that says so makes other mounts drop their pages.
+  handle->file->report_.is_written = true;
 }
 
 void Handles::cut_off(const std::set<InodeNumber>& files) {

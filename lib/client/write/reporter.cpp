@@ -214,7 +214,7 @@ protocol::ReportRequest Reporter::make_report(const File& file, bool closes) {
   request.ends_in_hole = std::exchange(report.ends_in_hole, false) || request.size == report.hole_end;
   request.close_write = closes;
   report.may_owe = false;
-  if (closes) report.has_mark = report.is_written = false;
+  if (closes) report.has_mark = false;
   return request;
 }
 
@@ -242,6 +242,7 @@ Task<Result<void>> Reporter::send_report(File file, bool closes, Asked asked, co
     const MetaClient::Condition is_current = while_size_stands(file, condition);
     auto answer = co_await meta_.call(std::move(request), file->inode, &is_current);
     if (answer) {
+      if (closes) report.is_written = false;
       take_in(file, answer->reply, answer->change, reported, asked);
       inodes_.rooms.learn(file, answer->rooms, answer->change.epoch);
       if (is_set) record_set(file->inode, answer->change);
@@ -409,6 +410,7 @@ Task<void> Reporter::report_together(std::vector<File> files) {
       const auto is_of_file = [&inode = file->inode](const Attributes& known) { return known.inode == inode; };
       const auto known = std::find_if(taken.begin(), taken.end(), is_of_file);
       if (known != taken.end()) {
+        file->report_.is_written = false;
         take_in(file, *known, answer->change, news, Asked::ByNobody);
         continue;
       }
