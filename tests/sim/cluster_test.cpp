@@ -322,6 +322,12 @@ TEST_CASE("a filesystem is made although its first leaders end before their rese
   CHECK(outcome.excused.contains("new leaders wait for reserved dataservers"));
 }
 
+TEST_CASE("a write that a full disk refuses cuts off the strays of a dead writer") {
+  const Outcome outcome = simulate(309678397000488);
+  CHECK(outcome.failure == "");
+  CHECK(outcome.excused.contains("ENOSPC"));
+}
+
 TEST_CASE("an excuse that each seed needs is beyond its bound", "[excuses]") {
   CHECK(excuse_bound("ENOSPC", 25) < 25);
   CHECK(excuse_bound("a new one", 25) < excuse_bound("ENOSPC", 25));

@@ -149,6 +149,28 @@ TEST_CASE("the oracle lets what was given up be cut short beyond the known size 
   CHECK_FALSE(allows(model, std::string_view("ab\0\0\0\0", 6), model.mark()));
 }
 
+TEST_CASE("only a write that was given up may take the strays of a dead writer along", "[oracle]") {
+  const bool gives_up = GENERATE(false, true);
+  FileModel model(4);
+  model.write(4, "aaaa");
+  model.settle_bytes(model.mark());
+  model.change_writer();
+  REQUIRE_FALSE(model.adopt_size(0));
+  model.write(0, "bb");
+  model.make_durable(model.mark());
+  model.write(2, "cc");
+  gives_up ? model.give_up() : model.lose_writer();
+  REQUIRE_FALSE(model.adopt_size(2));
+  model.truncate(8);
+  const auto may_be = [&](std::uint64_t offset, std::string_view bytes) {
+    return !model.check(offset, bytes.size(), bytes, model.seen_by_writer());
+  };
+  const std::string zeros(4, '\0');
+  CHECK(may_be(4, "aaaa"));
+  CHECK(may_be(4, zeros) == gives_up);
+  CHECK_FALSE(may_be(0, zeros));
+}
+
 TEST_CASE("the oracle knows sizes, holes and cuts", "[oracle]") {
   FileModel model(4);
   model.write(6, "xy");

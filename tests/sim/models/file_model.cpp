@@ -31,6 +31,10 @@ void FileModel::truncate(std::uint64_t size) {
   sizes_[last_] = size;
   last_truncate_ = last_;
   strays_end_ = std::min(strays_end_, size);
+  clear_from(size);
+}
+
+void FileModel::clear_from(std::uint64_t size) {
   for (auto cell = cells_.lower_bound(size / cell_size_); cell != cells_.end(); ++cell) {
     const std::size_t keep = size - std::min(size, cell->first * cell_size_);
     change(cell->first, keep, std::string(cell_size_ - keep, '\0'));
@@ -56,6 +60,7 @@ void FileModel::lose_writer() {
 }
 
 void FileModel::give_up() {
+  may_have_cut_strays_ = may_have_strays();
   lose_writer();
   lost_.push_back({settled_, last_, false, true, size_bounds(size_settled_).first});
 }
@@ -94,6 +99,11 @@ std::optional<std::string> FileModel::adopt_size(std::uint64_t size) {
     if (stored > 0 && stored_end > size) strays_end_ = std::max(strays_end_, stored_end);
   }
   if (strays_end_ > size) last_strays_ = last_;
+  // fault-model.md: "The file ends at the first byte that was refused". That is a truncate, and takes strays along.
+  if (std::exchange(may_have_cut_strays_, false)) {
+    clear_from(size);
+    lost_.push_back({last_ - 1, last_, false, true});
+  }
   return std::nullopt;
 }
 

@@ -122,6 +122,7 @@ class FileModel {
   };
   enum class Losses { Ignored, Counted };
   void change(std::uint64_t cell, std::size_t begin, std::string_view bytes);
+  void clear_from(std::uint64_t size);
   struct Lost {  // perhaps: changes after the first and up to the second
     Mark after;
     Mark last;
@@ -152,7 +153,8 @@ class FileModel {
   Mark last_truncate_ = 0;
   Mark last_strays_ = 0;
   std::uint64_t strays_end_ = 0;
-  std::uint64_t shown_end_ = 0;  // of them
+  std::uint64_t shown_end_ = 0;       // of them
+  bool may_have_cut_strays_ = false;  // since the last size that was adopted
   mutable Counts counts_;
   std::map<std::uint64_t, Cell> cells_;  // absent: never written, zeros
   std::map<Mark, std::uint64_t> sizes_{{0, 0}};
