@@ -140,6 +140,44 @@ TEST_CASE_METHOD(LayeredFiles, "a start that the metaserver has not seen takes n
   CHECK(version_on(both[0]) == version_on(both[1]));
 }
 
+// Seed 309678397001818. See "Known to be wrong" in fault-model.md: the last check fails.
+TEST_CASE_METHOD(LayeredFiles, "an old copy of a store brings back no lost write", "[rolled_back][!shouldfail]") {
+  const protocol::Attributes file = attributes("base");
+  const std::vector<Slot> both = holders("base", 0);
+  const auto version_on = [&](Slot holder) {
+    return cluster.store(holder)->find(file.data(), {0, file.layout.slot_count, 1})->at(0).version;
+  };
+  SimProcess& primary = cluster.data(both[0]);
+  SimProcess& writer = cluster.new_client();
+  std::unique_ptr<client::Filesystem> dying = mount(writer);
+  const client::HandleId handle = open(*dying, "base", true);
+  world.run_for(6s);
+  const SimProcess::Backup before = primary.back_up();
+  world.network().block_both_ways(primary.id(), cluster.data(both[1]).id());
+  world.network().block_both_ways(writer.id(), cluster.data(both[1]).id());
+  write_at(*dying, handle, 0, std::string(kBlock, 'w'));
+  world.run_for(500ms);
+  REQUIRE(version_on(both[0]) > version_on(both[1]));
+  writer.loop().set_paused(true);
+  primary.kill();
+  const SimProcess::Backup copy = primary.back_up();
+  // As a power cut that takes all that is not synced.
+  primary.power_cut();
+  primary.put_back(before);
+  cluster.start(cluster.data(both[1]));
+  world.network().heal_all();
+  cluster.start(primary);
+  world.run_for(30s);
+  REQUIRE(content("base") == base);
+
+  primary.kill();
+  primary.put_back(copy);
+  cluster.start(primary);
+  world.run_for(5s);
+  REQUIRE(world.run_until([&] { return cluster.healthy(); }, 120s));
+  CHECK(content("base").substr(0, 4) == base.substr(0, 4));
+}
+
 // Seed 290163260001270.
 TEST_CASE_METHOD(LayeredFiles, "an old copy of a store does not undo a truncate in a restore", "[rolled_back]") {
   SimProcess& server = cluster.data(0);
