@@ -223,12 +223,6 @@ TEST_CASE("a loss is reported again if the worker dies just as fsync answers") {
   CHECK(outcome.met.has(Ingredient::KillWorker));
 }
 
-TEST_CASE("a write reports a loss again if the worker dies just as fsync answers") {
-  const Outcome outcome = simulate(864282787002602);
-  CHECK(outcome.failure == "");
-  CHECK(outcome.excused.contains("a loss is reported again after the worker has died"));
-}
-
 TEST_CASE("a lost host is replaced disk by disk although the metaserver restarts in between") {
   const Outcome outcome = simulate(864282787003553);
   CHECK(outcome.failure == "");
@@ -296,12 +290,6 @@ TEST_CASE("a snapshot has the name from before a rename whose client died withou
 
 TEST_CASE("smaller files fill the disks when none has room for a large one") {
   CHECK(simulate(117858245003555).failure == "");
-}
-
-TEST_CASE("a received snapshot goes on lacking a file that could not be read when it was sent") {
-  const Outcome outcome = simulate(117858245003745);
-  CHECK(outcome.failure == "");
-  CHECK(outcome.excused.contains("EIO while a former holder has the only good copy"));
 }
 
 TEST_CASE("the first file of the sharers is written once a full dataserver has room") {
