@@ -61,7 +61,7 @@ class Rebuild::Impl {
     }
     SourceReport report() const {
       return {reached_end, pull.source_was_complete(), pull.source_is_rebuilding(), pull.source_is_damaged(),
-              is_primary};
+              is_primary,  pull.source_has_hidden()};
     }
     bool waits_for_space() const { return lacks_room && pull.source_is_complete(); }
     Slot slot;
@@ -147,9 +147,22 @@ Task<Result<void>> Rebuild::Impl::handle_heartbeat(protocol::HeartbeatRequest re
     rare_branch<"rebuild: a store is out of date">();
     env_.log.warn("this store is out of date: all of it is compared with the other replicas term={} confirmed_term={}",
                   superblock.term_granted, request.confirmed_term);
-    for (store::RangeState& range : superblock.ranges) range.complete = false;
+    for (store::RangeState& range : superblock.ranges) {
+      range.complete = false;
+      // A power cut may have taken its last writes from all other stores. They must not appear now. That takes another
+      // primary, which an older leader does not choose.
+      if (level_in_use() < 18) continue;
+      range.returned = true;
+      range.since = std::max(range.since, superblock.above_terms_of(range));
+    }
     // It takes no forwards until it has a new term. Only that tells the right store that it has missed some.
     superblock.term_confirmed = 0;
+  }
+  // Of a range that is lost, whatever is left is better than nothing.
+  for (const Range range : news.accepted) {
+    store::RangeState& state = *superblock.range_state(range);
+    state.returned = false;
+    state.complete = false;
   }
   if (news.complete_at_birth) {
     superblock.complete_at_birth = true;
@@ -358,8 +371,7 @@ Task<Result<bool>> Rebuild::Impl::fetch_cuts(Source* source) {
 
 /// False: not now.
 Task<bool> Rebuild::Impl::settle(Range range, Lack lack) {
-  // Of a range that is lost, whatever is left is better than nothing.
-  if (!lack.is_returned || is_loss_accepted(range)) co_return true;
+  if (!lack.is_returned) co_return true;
   const Result<void> replaced = co_await replace_doubtful_runs(node_, range);
   if (!replaced) {
     node_.stop_if_store_failed(replaced.error());

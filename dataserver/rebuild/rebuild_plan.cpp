@@ -26,7 +26,8 @@ Verdict judge(const Lack& lack, const std::vector<SourceReport>& others, bool is
   if (lack.is_behind && !lack.is_returned) return all_at_end ? Verdict::Complete : Verdict::GoOn;
   if (!all([](const SourceReport& source) { return source.is_rebuilding; })) return Verdict::GoOn;
   // Everything that is left has been exchanged: from now on this is what there is.
-  if (is_declared_lost && all_at_end) return Verdict::Complete;
+  const bool has_all = all_at_end && all([](const SourceReport& source) { return !source.has_hidden; });
+  if (is_declared_lost && has_all) return Verdict::Complete;
   return Verdict::NoSource;
 }
 
@@ -38,7 +39,8 @@ HeartbeatNews news_of(const store::Superblock& superblock, const protocol::Heart
   const bool is_old = superblock.term_granted < request.confirmed_term;
   const bool claims_any = std::any_of(superblock.ranges.begin(), superblock.ranges.end(),
                                       [](const store::RangeState& range) { return range.complete; });
-  news.is_outdated = is_old && claims_any;
+  // A copy that was made during a rebuild claims nothing, but has taken writes.
+  news.is_outdated = is_old && (claims_any || superblock.term_confirmed != 0);
   // Only the store that was reserved for the ring has missed nothing; one in an emptied directory may have, as a copy.
   const bool is_born_with_ring = request.complete_at_birth && request.confirmed_generation == superblock.generation;
   news.complete_at_birth =
@@ -51,6 +53,10 @@ HeartbeatNews news_of(const store::Superblock& superblock, const protocol::Heart
         });
     // Also of ranges that this slot is about to hold: the same heartbeat may bring their lists.
     if (!is_known) news.lost.push_back(lost);
+  }
+  for (const Range range : request.lost_now) {
+    const store::RangeState* const state = superblock.range_state(range);
+    if (state != nullptr && state->returned) news.accepted.push_back(range);
   }
   return news;
 }

@@ -22,6 +22,7 @@ struct SourceReport {
   bool is_rebuilding = false;  // its last word
   bool is_damaged = false;     // it could not read all that it has
   bool is_primary = false;     // of the range
+  bool has_hidden = false;     // it had returned, and did not list its last writes
 };
 
 enum class Verdict {
@@ -33,7 +34,7 @@ enum class Verdict {
 /// What a range lacks here.
 struct Lack {
   bool is_behind = false;    // what was written above the watermark; otherwise everything
-  bool is_returned = false;  // and it was no holder for a while
+  bool is_returned = false;  // and it was no holder for a while, or is an old copy
   std::uint64_t since = 0;   // number of the list with which it came in
   bool operator==(const Lack&) const = default;
 };
@@ -48,7 +49,8 @@ struct HeartbeatNews {
   bool complete_at_birth = false;         // every range is complete that was made with this store
   bool is_outdated = false;               // complete for nothing: another store of this slot has been in use since
   std::vector<protocol::LostRange> lost;  // declared, and not known here yet
-  bool any() const { return complete_at_birth || is_outdated || !lost.empty(); }
+  std::vector<Range> accepted;            // returned to, and declared lost: all that is here counts again
+  bool any() const { return complete_at_birth || is_outdated || !lost.empty() || !accepted.empty(); }
 };
 HeartbeatNews news_of(const store::Superblock& superblock, const protocol::HeartbeatRequest& request);
 

@@ -409,6 +409,7 @@ protocol::ServedTask<ListRequest> Reader::list(ListRequest request) {
   reply.runs = std::move(listed->runs);
   std::erase_if(reply.runs,
                 [&](const RunSummary& run) { return node_.is_in_doubt(request.range, run.header.version); });
+  reply.returned = node_.has_returned(request.range);
   reply.cuts = std::move(listed->cuts);
   reply.dead = std::move(listed->dead);
   reply.cursor = listed->cursor;

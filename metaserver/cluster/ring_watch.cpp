@@ -33,17 +33,15 @@ bool has_own_store(const SlotView& view, const SlotRecord& record) {
          (ranges.empty() || std::ranges::any_of(ranges, is_claimed));
 }
 
-/// Returns the holders whose last word was that they are back with blocks from before an absence.
-std::set<Slot> returned_holders(const std::vector<SlotView>& views, const HolderList& list) {
+/// Whether the last word of a holder was that it is back with blocks from before an absence.
+bool has_returned_holder(const std::vector<SlotView>& views, const HolderList& list) {
   const auto is_returned = [&](const protocol::RangeProgress& held) {
     return held.range == list.range && held.returned;
   };
-  std::set<Slot> found;
-  for (const Holder& holder : list.holders) {
+  return std::ranges::any_of(list.holders, [&](const Holder& holder) {
     const auto& last = views[holder.slot].last;
-    if (last && std::ranges::any_of(last->ranges, is_returned)) found.insert(holder.slot);
-  }
-  return found;
+    return last && std::ranges::any_of(last->ranges, is_returned);
+  });
 }
 
 }  // namespace
@@ -156,10 +154,7 @@ protocol::HeartbeatRequest RingWatch::heartbeat(Slot slot, const RingState& ring
     if (list == nullptr || !list->has(slot)) continue;
     request.lost.push_back({.range = lost.range, .inode_high = lost.inode_high, .later_cuts = lost.later_cuts});
     const bool is_declared_now = std::find(declared_.begin(), declared_.end(), lost.range) != declared_.end();
-    if (!is_declared_now) continue;
-    // These hide their last writes until they are complete. So they go first, and the others are rebuilt from them.
-    const std::set<Slot> returned = returned_holders(slots_, *list);
-    if (returned.empty() || returned.contains(slot)) request.lost_now.push_back(lost.range);
+    if (is_declared_now) request.lost_now.push_back(lost.range);
   }
   return request;
 }
@@ -235,7 +230,7 @@ std::vector<Range> RingWatch::newly_lost(const RingState& ring, Time now) {
     if (now < since + timing::kLostRangeWait) continue;
     if (std::find(declared_.begin(), declared_.end(), range) != declared_.end()) continue;
     // Their blocks would be read as if they were the newest. Only the operator may accept that.
-    if (!returned_holders(slots_, list).empty()) continue;
+    if (has_returned_holder(slots_, list)) continue;
     // One that has left is called no more, so what it said last proves nothing.
     for (const Slot other : ring.holders()) {
       if (list.has(other)) continue;

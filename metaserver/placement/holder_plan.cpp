@@ -98,18 +98,31 @@ bool awaits_a_holder(const RingLook& look, const HolderList& list) {
   });
 }
 
-/// It claims nothing of the range, so its store may be an old copy. If the copy is from before it left the list and
-/// came back, only another primary can replace what it has too much. The generation does not tell: a copy from before
-/// the disk was replaced looks like a new store.
+/// It claims nothing of the range, so its store may be an old copy. Only another primary can replace what that has too
+/// much. The generation does not tell: a copy from before the disk was replaced looks like a new store.
 bool has_outdated_primary(const RingLook& look, const HolderList& list) {
   const auto came_with_primary = [&](const Holder& holder) { return holder.since == list.holders.front().since; };
-  // So it has never left. Fewer holders may have come in together.
-  if (list.holders.size() >= list.copy_count && std::ranges::all_of(list.holders, came_with_primary)) return false;
+  // Fewer holders may have come in together.
+  const bool never_left =
+      list.holders.size() >= list.copy_count && std::ranges::all_of(list.holders, came_with_primary);
   const SlotView& view = look.watch.view(list.primary());
   if (!view.reachable) return false;
   return std::ranges::any_of(view.last->ranges, [&](const protocol::RangeProgress& held) {
-    return held.range == list.range && held.list == list.number && !held.complete && !held.behind;
+    return held.range == list.range && held.list == list.number && !held.complete && !held.behind &&
+           (held.returned || !never_left);
   });
+}
+
+/// Writes wait for this, so any complete holder will do. Primaries::order() prefers one that is well.
+std::optional<std::vector<Slot>> with_other_primary(const RingLook& look, const HolderList& list) {
+  if (!has_outdated_primary(look, list)) return std::nullopt;
+  for (const Slot slot : list.slots()) {
+    if (!look.watch.is_complete(slot, list) || look.muted.contains(slot)) continue;
+    std::vector<Slot> holders = without(list.slots(), {slot});
+    holders.insert(holders.begin(), slot);
+    return holders;
+  }
+  return std::nullopt;
 }
 
 /// Returns a dataserver that is well, and says that it has left the list and still has its copy.
@@ -172,9 +185,7 @@ std::optional<std::vector<Slot>> HolderPlan::next_holders(RingLook& look, const 
   if (auto holders = with_slow_back(look, list)) return holders;
   if (auto holders = with_replacements(look, list)) return holders;
   if (auto holders = without_given_up(look, list)) return holders;
-  // Primaries::order() then puts such a source first.
-  const auto is_well = [&](Slot slot) { return look.is_well(slot); };
-  if (has_outdated_primary(look, list) && std::ranges::any_of(sources_of(look, list), is_well)) return list.slots();
+  if (auto holders = with_other_primary(look, list)) return holders;
   // A move that is done ends first, so that the holder which it is to take away does not stay.
   const bool is_moved = list.holders.size() > list.copy_count && look.is_whole(list);
   if (const auto slow = slow_disks_.leaver(list.range, look.now); slow && !is_moved)

@@ -128,6 +128,107 @@ TEST_CASE("a replica that is back and finds no source says so, and waits for the
   CHECK(scenario.read("file") == std::string(SmallFiles::kSize, 'c'));
 }
 
+TEST_CASE("old copies of all replicas wait for the operator, and then keep their last writes", "[former_holder]") {
+  Stranded scenario;
+  Cluster& cluster = scenario.cluster;
+  const std::vector<Slot> both = scenario.holders();
+  const bool is_primary_newer = GENERATE(false, true);
+  SimProcess& older = cluster.data(both.at(is_primary_newer ? 1 : 0));
+  SimProcess& newer = cluster.data(both.at(is_primary_newer ? 0 : 1));
+  scenario.world.run_for(6s);
+  const SimProcess::Backup older_copy = older.back_up();
+  scenario.write(scenario.handle, 'b');
+  REQUIRE(run(scenario.world, scenario.filesystem->fsync(scenario.handle, false)).ok());
+  const SimProcess::Backup newer_copy = newer.back_up();
+  const auto version_on = [&](Slot slot) {
+    return scenario.store_of(slot).find(scenario.file.data(), scenario.block)->front().version;
+  };
+  const Version written = version_on(both[0]);
+  for (SimProcess* server : {&older, &newer}) {
+    cluster.start(*server);
+    scenario.world.run_for(10s);
+  }
+
+  older.kill();
+  newer.kill();
+  older.put_back(older_copy);
+  newer.put_back(newer_copy);
+  cluster.start_all();
+  scenario.world.run_for(60s);
+  REQUIRE(!cluster.healthy());
+  const Range range = range_of(scenario.block.first, scenario.file.layout);
+  REQUIRE(scenario.store_of(both.at(is_primary_newer ? 0 : 1)).watermark(range) < written);
+  const HolderTable lists = cluster.lists();
+  for (const auto& [each, list] : lists.lists())
+    scenario.human.ask_once("ring.declare_lost", rpc::Value(static_cast<std::uint32_t>(each)));
+  REQUIRE(scenario.world.run_until([&] { return cluster.healthy(); }, 120s));
+  for (const Slot slot : both) CHECK(version_on(slot) == written);
+}
+
+TEST_CASE("the right directories keep their last writes if they turn up one at a time", "[former_holder]") {
+  Stranded scenario;
+  Cluster& cluster = scenario.cluster;
+  std::vector<Slot> both = scenario.holders();
+  if (GENERATE(false, true)) std::swap(both[0], both[1]);
+  const auto give_up = [&] {
+    scenario.world.run_for(10s);
+    const HolderTable lists = cluster.lists();
+    for (const auto& [range, list] : lists.lists())
+      scenario.human.ask_once("ring.declare_lost", rpc::Value(static_cast<std::uint32_t>(range)));
+    scenario.world.run_for(30s);
+  };
+  std::vector<SimProcess::Backup> right;
+  for (const Slot slot : both) {
+    cluster.data(slot).kill();
+    right.push_back(cluster.data(slot).back_up());
+    cluster.data(slot).wipe();
+  }
+  cluster.start_all();
+  give_up();
+  REQUIRE(scenario.read_code() == ErrorCode::Io);
+
+  for (std::size_t i = 0; i < both.size(); ++i) {
+    cluster.data(both[i]).kill();
+    cluster.data(both[i]).put_back(right[i]);
+    cluster.start(cluster.data(both[i]));
+    give_up();
+  }
+  CHECK(scenario.read("file") == std::string(SmallFiles::kSize, 'a'));
+}
+
+TEST_CASE("an old copy catches up where it can, although one of its ranges has no source", "[former_holder]") {
+  Stranded scenario;
+  Cluster& cluster = scenario.cluster;
+  scenario.world.run_for(6s);
+  const SimProcess::Backup copy = cluster.data(0).back_up();
+  cluster.start(cluster.data(0));
+  scenario.world.run_for(10s);
+  scenario.write(scenario.handle, 'b');
+  REQUIRE(run(scenario.world, scenario.filesystem->fsync(scenario.handle, false)).ok());
+  cluster.data(kAway).kill();
+  cluster.data(0).kill();
+  cluster.data(0).put_back(copy);
+  cluster.start(cluster.data(0));
+  scenario.world.run_for(15s);
+  CHECK(std::ranges::any_of(scenario.store_of(0).superblock().ranges, &store::RangeState::complete));
+}
+
+TEST_CASE("a drain ends although the other replica is an old copy and the primary", "[former_holder]") {
+  Stranded scenario;
+  Cluster& cluster = scenario.cluster;
+  const std::vector<Slot> both = scenario.holders();
+  SimProcess& primary = cluster.data(both.at(0));
+  const SimProcess::Backup copy = primary.back_up();
+  cluster.start(primary);
+  scenario.world.run_for(10s);
+  primary.kill();
+  primary.put_back(copy);
+  scenario.human.drain(both.at(1));
+  cluster.start(primary);
+  CHECK(scenario.world.run_until([&] { return scenario.human.switch_off_left(); }, 5min));
+  CHECK(scenario.read("file") == std::string(SmallFiles::kSize, 'a'));
+}
+
 TEST_CASE("a former holder gives back a range that was declared lost while it was away", "[former_holder]") {
   Stranded scenario;
   Cluster& cluster = scenario.cluster;

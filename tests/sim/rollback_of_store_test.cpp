@@ -140,8 +140,8 @@ TEST_CASE_METHOD(LayeredFiles, "a start that the metaserver has not seen takes n
   CHECK(version_on(both[0]) == version_on(both[1]));
 }
 
-// Seed 309678397001818. See "Known to be wrong" in fault-model.md: the last check fails.
-TEST_CASE_METHOD(LayeredFiles, "an old copy of a store brings back no lost write", "[rolled_back][!shouldfail]") {
+// Seed 309678397001818.
+TEST_CASE_METHOD(LayeredFiles, "an old copy of a store brings back no lost write", "[rolled_back]") {
   const protocol::Attributes file = attributes("base");
   const std::vector<Slot> both = holders("base", 0);
   const auto version_on = [&](Slot holder) {
@@ -176,6 +176,7 @@ TEST_CASE_METHOD(LayeredFiles, "an old copy of a store brings back no lost write
   world.run_for(5s);
   REQUIRE(world.run_until([&] { return cluster.healthy(); }, 120s));
   CHECK(content("base").substr(0, 4) == base.substr(0, 4));
+  CHECK(version_on(both[0]) == version_on(both[1]));
 }
 
 // Seed 290163260001270.

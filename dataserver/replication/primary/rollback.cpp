@@ -12,6 +12,11 @@ using protocol::WriteAnewRequest;
 Task<Result<void>> Rollback::write_anew(WriteAnewRequest request) {
   MENDFS_ASSERT(!request.runs.empty());
   const InodeNumber inode = request.runs.front().header.inode;
+  // Writes may be waiting for the very server that asks: an old copy gets no term before it is complete for something.
+  if (gate_.term() != 0 && node_.is_complete(range_)) {
+    MENDFS_CO_TRY(const WritePlan plan, plan_for(request.runs));
+    if (plan.runs.empty()) co_return Result<void>();
+  }
   MENDFS_CO_TRY_VOID(co_await gate_.until_ready());
   if (!node_.is_complete(range_)) co_return Error{ErrorCode::Unavailable, "this server is being rebuilt itself"};
   std::shared_ptr<WriteOperation> operation = pending_.add(next_id());

@@ -6,6 +6,7 @@
 
 #include "base/page_size.h"
 #include "base/rare.h"
+#include "base/release.h"
 #include "dataserver/replication/repair/range_pull.h"
 #include "env/future.h"
 #include "protocol/common/timing.h"
@@ -66,7 +67,8 @@ Task<Result<void>> Handshake::shake(std::uint64_t term) {
   if (!answer) co_return answer.error();
   const protocol::HandshakeReply reply = answer->reply;
   // A server that is behind catches up with everybody by itself; what it then has is what there is.
-  while (node_.completeness(range_) == Completeness::Behind) {
+  // One that has returned must not spread its last writes. It waits until another one is the primary.
+  while (node_.completeness(range_) == Completeness::Behind || (node_.has_returned(range_) && level_in_use() >= 18)) {
     Future<Unit> change = node_.changed.next();
     (void)co_await change;
   }

@@ -142,6 +142,7 @@ Result<void> RangePull::record_answer(const protocol::ListReply& reply) {
   source_was_complete_ = source_was_complete_ && reply.complete;
   source_is_complete_ = reply.complete;
   source_is_rebuilding_ = reply.rebuilding;
+  source_has_hidden_ = source_has_hidden_ || reply.returned;
   lost_below_ = reply.lost_below;
   blocks_total_ = reply.blocks_total;
   for (const NumberPage& dead : reply.dead) {

@@ -74,6 +74,8 @@ class RangePull {
   bool source_is_complete() const { return source_is_complete_; }
   /// The source's last word: it is itself being rebuilt.
   bool source_is_rebuilding() const { return source_is_rebuilding_; }
+  /// In one of its answers, the source may have left out its last writes.
+  bool source_has_hidden() const { return source_has_hidden_; }
   std::uint64_t blocks_listed() const { return blocks_listed_; }
   std::uint64_t blocks_pulled() const { return blocks_pulled_; }
   std::uint64_t blocks_total() const { return blocks_total_; }
@@ -123,6 +125,7 @@ class RangePull {
   bool source_was_complete_ = true;
   bool source_is_complete_ = false;
   bool source_is_rebuilding_ = false;
+  bool source_has_hidden_ = false;
   bool is_all_listed_ = false;
   std::vector<protocol::FetchPart> without_copy_;
   std::vector<RunHeader> damaged_;  // at the source; the other holders have yet to be asked

@@ -24,9 +24,9 @@ struct RangeState {
   bool behind = false;              // complete up to its watermark only, until it has caught up with the other holders:
                                     // set for every complete range, in the same save, when opening finds a reboot
   std::uint64_t refused_below = 0;  // term of its primary: forwards from lower ones are refused
-  std::uint64_t since = 0;          // Holder::since of this slot, as it was heeded last
-  bool returned = false;            // it was no holder for a while, and is not complete since: what it has above its
-                                    // watermark counts no more
+  std::uint64_t since = 0;          // Holder::since of this slot as heeded last, or above the terms of an old copy
+  bool returned = false;            // it was no holder for a while, or is an old copy, and is not complete since: what
+                                    // it has above its watermark counts no more
   /// What was written in terms below it, and not synced, may be missing here: protocol::SyncReply::lost_below. A reboot
   /// raises it above all terms of before. Whoever fetches the range from a complete holder takes over what that one
   /// has.

@@ -156,6 +156,7 @@ struct ListReply {
   /// As in its LostRange, if the range was declared lost.
   InodeNumber lost_up_to = 0;
   std::uint64_t lost_later_cuts = 0;
+  bool returned = false;  // as in HandshakeReply, so its last writes are not listed
   template <class V>
   void fields(V& v) {
     v("runs", runs);
@@ -172,6 +173,7 @@ struct ListReply {
     v("dead", dead);
     v.since(18, "lost_up_to", lost_up_to);
     v.since(18, "lost_later_cuts", lost_later_cuts);
+    v.since(18, "returned", returned);
   }
 };
 /// What a server holds of a range with a version above `above`, in the order of its segments: current runs only,

@@ -14,6 +14,7 @@ constexpr SourceReport kRebuildingNow{false, false, true};
 constexpr SourceReport kDamaged{true, true, false, true};
 constexpr SourceReport kPrimary{true, true, false, false, true};
 constexpr SourceReport kUnreachedPrimary{false, false, false, false, true};
+constexpr SourceReport kReturned{.reached_end = true, .is_rebuilding = true, .has_hidden = true};
 
 }  // namespace
 
@@ -63,6 +64,7 @@ TEST_CASE("when a range is complete", "[rebuild_plan]") {
       {all, {kRebuilding, kBehind}, false, Verdict::GoOn},
       // Declared lost: what is left has been exchanged.
       {all, {kRebuilding}, true, Verdict::Complete},
+      {all, {kReturned}, true, Verdict::NoSource},
       {all, {kRebuildingNow}, true, Verdict::NoSource},
       {all, {kUnreached}, true, Verdict::GoOn},
   };
@@ -97,6 +99,13 @@ TEST_CASE("what a heartbeat says of completeness", "[rebuild_plan]") {
     superblock.generation = {1, 2};
     request.confirmed_generation = {3, 4};
     request.complete_at_birth = true;
+    CHECK_FALSE(news_of(superblock, request).any());
+  }
+  SECTION("a copy from a rebuild is out of date, once") {
+    request.confirmed_term = 6;
+    superblock.term_confirmed = 5;
+    CHECK(news_of(superblock, request).is_outdated);
+    superblock.term_confirmed = 0;
     CHECK_FALSE(news_of(superblock, request).any());
   }
   SECTION("a store whose slot has been used in a higher term is complete for nothing") {
