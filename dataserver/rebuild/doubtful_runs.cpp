@@ -40,14 +40,6 @@ void add_requests(std::vector<WriteAnewRequest>& requests, const WriteAnewReques
   }
 }
 
-/// Then the primary may lack it although it was acknowledged, and this may be its only copy.
-bool is_from_before_loss(const Node& node, Range range, const RunHeader& run) {
-  const auto came_later = [&](const protocol::LostRange& lost) {
-    return lost.range == range && run.version.term < lost.later_cuts;
-  };
-  return std::ranges::any_of(node.store.superblock().lost, came_later) && node.is_declared_lost(range, run.inode);
-}
-
 Task<Result<void>> send(Node* node, Slot primary, WriteAnewRequest request) {
   const Time deadline = node->env.loop.now() + timing::kForwardTimeout;
   auto answer = co_await node->channel(primary).call(std::move(request), std::vector<Buffer>(), deadline);
@@ -84,8 +76,7 @@ Task<Result<void>> replace_doubtful_runs(Node& node, Range range) {
     const store::RangeState* const state = node.store.superblock().range_state(range);
     std::map<InodeNumber, std::vector<RunHeader>> files;
     for (const RunSummary& run : page.runs)
-      if (state != nullptr && !state->counts(run.header.version, watermark) &&
-          !is_from_before_loss(node, range, run.header))
+      if (state != nullptr && !state->counts(run.header.version, watermark))
         files[run.header.inode].push_back(run.header);
     std::vector<WriteAnewRequest> requests;
     for (const auto& [inode, runs] : files) {

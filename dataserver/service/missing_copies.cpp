@@ -44,7 +44,9 @@ Task<Result<MissingCopies::Counts>> MissingCopies::repair_on(replication::Node* 
 
   Counts counts;
   for (const protocol::ReadRun& theirs : answer->reply.runs) {
-    if (theirs.state != protocol::BlockState::Absent || !theirs.version.is_zero()) continue;
+    // In a range that was declared lost, an absent block reads as lost.
+    const bool is_missing = theirs.state == protocol::BlockState::Absent || theirs.state == protocol::BlockState::Lost;
+    if (!is_missing || !theirs.version.is_zero()) continue;
     // The file may have been cut since the run was listed.
     MENDFS_CO_TRY(const std::vector<store::Piece> own, node->store.find(run.inode, theirs.blocks));
     for (const store::Piece& piece : own) {

@@ -190,8 +190,9 @@ std::optional<std::vector<Slot>> HolderPlan::next_holders(RingLook& look, const 
   const bool is_moved = list.holders.size() > list.copy_count && look.is_whole(list);
   if (const auto slow = slow_disks_.leaver(list.range, look.now); slow && !is_moved)
     return without_slow(look, list, *slow);
-  // One filling at a time.
-  if (!look.is_whole(list) && !waits_only_for_room(look, list)) return without_overbooked(look, list);
+  // One filling at a time. But a holder that has returned may need a write to become complete.
+  const bool lacks_writers = list.holders.size() < list.write_min && look.has_source(list, list.slots());
+  if (!look.is_whole(list) && !waits_only_for_room(look, list) && !lacks_writers) return without_overbooked(look, list);
   if (list.holders.size() > list.copy_count) return without(list.slots(), {look.leaver(list.range)});
   return with_one_more(look, list);
 }

@@ -187,11 +187,18 @@ TEST_CASE("the right directories keep their last writes if they turn up one at a
   give_up();
   REQUIRE(scenario.read_code() == ErrorCode::Io);
 
-  for (std::size_t i = 0; i < both.size(); ++i) {
+  const auto turn_up = [&](std::size_t i) {
     cluster.data(both[i]).kill();
     cluster.data(both[i]).put_back(right[i]);
     cluster.start(cluster.data(both[i]));
     give_up();
+  };
+  turn_up(0);
+  SECTION("the other one follows") { turn_up(1); }
+  SECTION("a scrub gives the blocks to the other replica") {
+    for (const Slot slot : both) scenario.human.scrub(slot);
+    scenario.world.run_for(30s);
+    cluster.data(both[0]).kill();
   }
   CHECK(scenario.read("file") == std::string(SmallFiles::kSize, 'a'));
 }

@@ -103,6 +103,8 @@ BlockedWrites ReplicaSet::blocked() const {
       blocked.on = *operation->waits_for.begin();
     }
   }
+  // Then the handshakes wait for this server itself.
+  if (node_.has_returned(range_)) return blocked;
   // A missing handshake blocks writes too, before they begin.
   for (const auto& peer : peers_) {
     const Duration waited = now - begun_;

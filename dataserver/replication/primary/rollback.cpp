@@ -72,6 +72,9 @@ Result<WritePlan> Rollback::plan_for(const std::vector<RunSummary>& newer) const
     MENDFS_TRY(const std::vector<store::Piece> pieces, node_.store.find(theirs.inode, theirs.blocks));
     for (const store::Piece& here : pieces) {
       if (here.cut != theirs.cut ? here.cut > theirs.cut : here.version >= theirs.version) continue;
+      // Theirs may have been acknowledged, and be the only copy.
+      const bool is_missing = here.state == store::BlockState::Absent || here.state == store::BlockState::Lost;
+      if (is_missing && node_.is_declared_lost(range_, theirs.inode)) continue;
       rare_branch<"rebuild: blocks are written anew over those of a returned holder">();
       for (std::uint32_t i = 0; i < here.blocks.count; ++i) {
         PlannedRun& planned = plan.runs.emplace_back();

@@ -298,6 +298,21 @@ TEST_CASE("a dead server is given up though the others lost power, once a person
   CHECK(model.is_whole());
 }
 
+TEST_CASE("a range gets enough holders for writes while one of them is still being filled", "[plan]") {
+  HolderModel model(4, 3, 3);
+  model.run(2s);
+  const Range range = model.lists.lists().begin()->first;
+  const std::vector<Slot> before = model.holders(0);
+  model.servers[before[0]].state = Condition::Dead;
+  model.cut_power(before[1]);
+  // As an old copy, which needs a write to become complete.
+  model.servers[before[2]].to_fetch[range] = 1'000'000;
+  model.ring.leaving[before[0]] = {};
+  model.run(1min);
+  CHECK(model.holders(0).size() == 3);
+  CHECK(std::ranges::count(model.holders(0), before[0]) == 0);
+}
+
 TEST_CASE("a server that is replaced has some time to come back while the others are behind", "[plan]") {
   HolderModel model(4, 2, 2);
   model.ring.leaving[1] = {.heir = 3};
