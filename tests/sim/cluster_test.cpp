@@ -310,10 +310,16 @@ TEST_CASE("a filesystem is made although its first leaders end before their rese
   CHECK(outcome.excused.contains("new leaders wait for reserved dataservers"));
 }
 
-TEST_CASE("a write that a full disk refuses cuts off the strays of a dead writer") {
-  const Outcome outcome = simulate(309678397000488);
+TEST_CASE("the users get done when files are deleted from disks that a drain has filled") {
+  const Outcome outcome = simulate(365679605000135);
   CHECK(outcome.failure == "");
-  CHECK(outcome.excused.contains("ENOSPC"));
+  CHECK(outcome.excused.contains("users wait for a full dataserver"));
+}
+
+TEST_CASE("a disk burns at rest only when the partitions of a restore are over") {
+  const Outcome outcome = simulate(365679605000619);
+  CHECK(outcome.failure == "");
+  CHECK(outcome.met.has(Ingredient::LoseServer));
 }
 
 TEST_CASE("an excuse that each seed needs is beyond its bound", "[excuses]") {

@@ -505,6 +505,7 @@ void RestoreDrill::disturb() {
       world_.network().block_both_ways(cluster_.meta().id(), data.id());
       world_.run_for(length);
       world_.network().heal_all();
+      felt_until_ = world_.now() + 4s;
     } else if (shape_.has(fault) && fault == Ingredient::Pause) {
       process.loop().set_paused(true);
       world_.run_for(length);

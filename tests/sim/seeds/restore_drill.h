@@ -40,6 +40,8 @@ class RestoreDrill {
   /// The old checkpoint is restored and accepted, if the seed has drawn that. Afterwards no oracle knows the names.
   /// Requires: as perform().
   bool go_back_for_good();
+  /// Until then the leader may still take a dataserver off its lists for a partition that has ended.
+  Time felt_until() const { return felt_until_; }
   /// Those that have really happened.
   const Ingredients& met() const { return met_; }
   /// The greatest fence that the metadata had after the last restore from the dataservers.
@@ -88,6 +90,7 @@ class RestoreDrill {
   Cluster& cluster_;
   SimWorld& world_;
   Journal& journal_;
+  Time felt_until_{};
   SimRandom random_;
   Env& env_;
   MetaOperator meta_operator_;

@@ -284,6 +284,8 @@ class Run {
     if (drill_.met().has(Ingredient::WayBack)) watch_.forget_fences(0);
     // backup.md: a file that was migrated in between "keeps its new copies and blocks".
     if (has_migrated_in_between()) faults_.set_redundancy_again();
+    // copies.md: with a write minimum of 1, a group may have one copy then. A lost disk would be the second fault.
+    if (world_.now() < drill_.felt_until()) world_.run_for(drill_.felt_until() - world_.now());
     do {
       begin_settling();
       if (!becomes_whole()) return;
@@ -437,7 +439,10 @@ class Run {
     const Time mounted = first_mounted_at_.value_or(world_.now());
     const bool is_late = mounted > deadline_ - kSettlesWithin + timing::kReserveTimeout;
     const bool may_change = shape_.has(Ingredient::LostMessages) && cluster_.member_count() > 1;
-    return journal_.excuse(may_change && is_late && mounted < Time{} + 4 * kSettlesWithin,
+    const bool was_refused = std::ranges::any_of(world_.processes(), [](const auto& process) {
+      return process->log().contains("another metaserver is creating its filesystem");
+    });
+    return journal_.excuse(may_change && was_refused && is_late && mounted < Time{} + 4 * kSettlesWithin,
                            "new leaders wait for reserved dataservers");
   }
 
@@ -480,8 +485,9 @@ class Run {
       // A damaged block that nobody reads keeps its segment until the scrub, and a small disk has few segments.
       if (faults_.has_flipped()) percent -= std::min<std::uint64_t>(percent, 2);
       // fault-model.md: a server without room "stays behind, until you delete files". That can be so below `percent`.
-      const bool stays_behind = patience() < kSettlesWithin / 2 && cluster_.has_too_full_holder();
-      if (faults_.is_told_to_make_room() || journal_.excuse(stays_behind, "users wait for a full dataserver"))
+      // runbook.md, "A disk is full": "Delete files." Until then each write to it takes 10 s to fail.
+      const bool is_slowed = patience() < kSettlesWithin / 2 && (cluster_.has_too_full_holder() || has_full_disk());
+      if (faults_.is_told_to_make_room() || journal_.excuse(is_slowed, "users wait for a full dataserver"))
         percent -= percent / 4;
       const Time freed = env.loop.now() + 10s;
       while (!users_.done() && env.loop.now() < freed) co_await sleep_for(env.loop, 200ms);

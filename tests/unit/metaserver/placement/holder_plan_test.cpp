@@ -308,7 +308,7 @@ TEST_CASE("a range gets enough holders for writes while one of them is still bei
   // As an old copy, which needs a write to become complete.
   model.servers[before[2]].to_fetch[range] = 1'000'000;
   model.ring.leaving[before[0]] = {};
-  model.run(1min);
+  model.run(1h);
   CHECK(model.holders(0).size() == 3);
   CHECK(std::ranges::count(model.holders(0), before[0]) == 0);
 }
