@@ -1,5 +1,6 @@
-// The bytes of each stored struct at each level. level-N.txt has a line for each struct that level N has added or
-// changed. The file of a released level never changes: stores out there have these bytes.
+// The bytes of each stored struct at each level, and of each message from level 18 on. level-N.txt has a line for each
+// struct that level N has added or changed. The file of a released level never changes: stores and programs out there
+// have these bytes.
 #include <fmt/core.h>
 
 #include <catch2/catch.hpp>
@@ -21,10 +22,38 @@
 #include "metaserver/namespace/records/ring_record.h"
 #include "metaserver/namespace/records/session_record.h"
 #include "metaserver/namespace/records/snapshot_records.h"
+#include "metaserver/raft/founding.h"
 #include "metaserver/raft/member_file.h"
+#include "metaserver/raft/message.h"
 #include "mirror/base/records.h"
 #include "mirror/receive/progress_note.h"
+#include "protocol/block/data.h"
+#include "protocol/block/map_data.h"
+#include "protocol/block/ring_data.h"
+#include "protocol/block/write_data.h"
+#include "protocol/control/census.h"
+#include "protocol/control/check_blocks.h"
+#include "protocol/control/control.h"
+#include "protocol/control/known_cuts.h"
+#include "protocol/control/known_ring.h"
+#include "protocol/control/leader.h"
+#include "protocol/control/merge.h"
 #include "protocol/control/rescue.h"
+#include "protocol/control/settle.h"
+#include "protocol/control/short_heartbeat.h"
+#include "protocol/meta/changed_names.h"
+#include "protocol/meta/clone.h"
+#include "protocol/meta/compare.h"
+#include "protocol/meta/folder.h"
+#include "protocol/meta/known_rename.h"
+#include "protocol/meta/load.h"
+#include "protocol/meta/locks.h"
+#include "protocol/meta/meta.h"
+#include "protocol/meta/reports.h"
+#include "protocol/meta/session.h"
+#include "protocol/meta/take_over.h"
+#include "protocol/meta/users.h"
+#include "protocol/meta/xattr.h"
 #include "tests/formats/sample.h"
 
 namespace mendfs {
@@ -73,6 +102,23 @@ class KeptBytes {
       CHECK(metaserver::since_of<Kind>() == std::max(kept_[name].begin()->first, kPromisedLevel));
   }
 
+  /// A call is kept under the name or number that travels, so that cannot change either.
+  template <class Request>
+  void check_call() {
+    std::string name;
+    if constexpr (requires { Request::kMethod; })
+      name = Request::kMethod;
+    else
+      name = fmt::format("message-{}", static_cast<int>(Request::kType));
+    check<Request>(name);
+    check<typename Request::Reply>(name + "-reply");
+  }
+
+  template <class... Requests>
+  void check_calls() {
+    (check_call<Requests>(), ...);
+  }
+
   /// A struct that was stored once must stay readable.
   void check_that_none_is_left_out() const {
     for (const auto& [name, levels] : kept_) {
@@ -90,6 +136,11 @@ template <std::size_t... kTags>
 void check_commands(KeptBytes& kept, std::index_sequence<kTags...> /*tags*/) {
   (kept.check_command<std::variant_alternative_t<kTags, metaserver::Command::Kinds>>(fmt::format("command-{}", kTags)),
    ...);
+}
+
+template <std::size_t... kTags>
+void check_raft_messages(KeptBytes& kept, std::index_sequence<kTags...> /*tags*/) {
+  (kept.check<std::variant_alternative_t<kTags, raft::Message::Body>>(fmt::format("raft-{}", kTags)), ...);
 }
 
 void check_metaserver(KeptBytes& kept) {
@@ -187,14 +238,41 @@ void check_mirror(KeptBytes& kept) {
   kept.check<mirror::Report>("MirrorReport");
 }
 
+/// During an upgrade, programs of two releases talk to each other.
+void check_messages(KeptBytes& kept) {
+  using namespace protocol;
+  kept.check<MessageHeader>("MessageHeader");
+  kept.check_calls<HelloRequest, PingRequest, ReadRequest, AuditRequest, RepairRequest, SyncRequest, MapRequest,
+                   ForwardRequest, FetchRequest, ListRequest, HandshakeRequest, AskWriteRequest, WriteAnewRequest,
+                   OfferRequest, WriteRequest, DirectWriteRequest>();
+  kept.check<ControlReply>("ControlReply");
+  kept.check_calls<SurveyRequest, DeadRequest, CheckRequest, UnmendedRequest, ReserveRequest, HeartbeatRequest,
+                   CutsRequest, PassOnRequest, ExtentsRequest, KnownCutsRequest, KnownRingRequest, LeadRequest,
+                   RefuseGroupRequest, MergePieceRequest, ListRescueRequest, AppendRescueRequest, FillRescueRequest,
+                   DropRescueRequest, ReadRescueRequest, SettleRingRequest, ShortHeartbeatRequest>();
+  kept.check<MetaReply>("MetaReply");
+  kept.check_calls<ChangedNamesRequest, CloneRequest, SeeRequest, CompareRequest, KnownRenameRequest, LoadReport,
+                   LockRequest, AwaitLockRequest, EndWaitRequest, UnlockRequest, TestLockRequest, ClaimLocksRequest,
+                   LookupRequest, GetAttributesRequest, SetAttributesRequest, MakeRequest, RemoveRequest, LinkRequest,
+                   RenameRequest, ReadLinkRequest, ReadDirectoryRequest, OpenRequest, StatFsRequest, SyncMetaRequest,
+                   ReportRequest, ReportManyRequest, RecordReadsRequest, UnmarkRequest, AbandonRequest,
+                   OpenSessionRequest, RenewRequest, ChangesRequest, CloseSessionRequest, TakeOverRequest,
+                   SetXattrRequest, RemoveXattrRequest, GetXattrRequest, ListXattrRequest>();
+  kept.check<FolderReply>("FolderReply");
+  kept.check<UserTable>("UserTable");
+  kept.check_call<raft::IntroduceRequest>();
+  check_raft_messages(kept, std::make_index_sequence<std::variant_size_v<raft::Message::Body>>());
+}
+
 }  // namespace
 
-TEST_CASE("each stored struct has the bytes that it had at each level", "[formats]") {
+TEST_CASE("each stored struct and each message has the bytes that it had at each level", "[formats]") {
   KeptBytes kept;
   check_metaserver(kept);
   check_dataserver(kept);
   check_mount(kept);
   check_mirror(kept);
+  check_messages(kept);
   kept.check_that_none_is_left_out();
 }
 
