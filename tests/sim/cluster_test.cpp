@@ -322,6 +322,13 @@ TEST_CASE("a disk burns at rest only when the partitions of a restore are over")
   CHECK(outcome.met.has(Ingredient::LoseServer));
 }
 
+TEST_CASE("the old level does not last throughout if a migration asks for the end of the upgrade") {
+  const Outcome outcome = simulate(365679605009460);
+  CHECK(outcome.failure == "");
+  CHECK(shape_of(365679605009460).has(Ingredient::LateFinish));
+  CHECK((outcome.met.has(Ingredient::Rescue) && !outcome.met.has(Ingredient::LateFinish)));
+}
+
 TEST_CASE("an excuse that each seed needs is beyond its bound", "[excuses]") {
   CHECK(excuse_bound("ENOSPC", 25) < 25);
   CHECK(excuse_bound("a new one", 25) < excuse_bound("ENOSPC", 25));

@@ -333,7 +333,7 @@ void FaultPlan::perform(Ingredient fault) {
 
 bool FaultPlan::has_settled() {
   meta_operator_.accept();
-  if (operator_.is_told_to_finish_upgrade()) (void)finish_upgrade();
+  if (operator_.is_told_to_finish_upgrade() && finish_upgrade()) has_finished_early_ = true;
   operator_.drain_refused();
   if (world_.now() < slow_disk_told_until_ && may_lists_shrink()) return false;
   if (stopping_count_ > 0 || !slow_.empty() || meta_operator_.is_busy() || !operator_.switch_off_left()) return false;

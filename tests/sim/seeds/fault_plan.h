@@ -62,6 +62,8 @@ class FaultPlan {
   void declare_lost(const Ranges& ranges);
   /// Of an upgrade that has waited until now. False: there is none.
   bool finish_upgrade() { return upgrader_ && upgrader_->finish_now(); }
+  /// An upgrade that was to wait has been finished, because a migration asked for that.
+  bool has_finished_early() const { return has_finished_early_; }
   /// The disks of dataservers that have left count no more.
   void switch_off_left() { (void)operator_.switch_off_left(); }
   /// Then: how all files are kept.
@@ -175,6 +177,7 @@ class FaultPlan {
   Duration furthest_ahead_{};        // of any clock
   bool active_ = false;
   bool has_flipped_ = false;
+  bool has_finished_early_ = false;
   std::array<std::uint64_t, kIngredientCount> counts_{};
   /// For each of the last seconds, what was settled of each file before it.
   std::deque<std::vector<FileModel::Mark>> settled_;

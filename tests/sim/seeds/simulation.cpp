@@ -223,10 +223,11 @@ class Run {
   Ingredients met() const {
     Ingredients all = faults_.struck();
     all.add(drill_.met());
-    for (const Ingredient given : {Ingredient::LargeFiles, Ingredient::Group, Ingredient::FullDisks,
-                                   Ingredient::CopyOnWrite, Ingredient::OneWriteCopy, Ingredient::UpgradeFrom17,
-                                   Ingredient::LateFinish, Ingredient::LostMessages, Ingredient::SmallPages})
+    for (const Ingredient given :
+         {Ingredient::LargeFiles, Ingredient::Group, Ingredient::FullDisks, Ingredient::CopyOnWrite,
+          Ingredient::OneWriteCopy, Ingredient::UpgradeFrom17, Ingredient::LostMessages, Ingredient::SmallPages})
       all.set(given, shape_.has(given));
+    all.set(Ingredient::LateFinish, shape_.has(Ingredient::LateFinish) && !faults_.has_finished_early());
     all.set(Ingredient::Upgrade, shape_.has(Ingredient::Upgrade) || shape_.has(Ingredient::UpgradeFrom17));
     all.set(Ingredient::Defragment, defragmented_.is_reached());
     all.set(Ingredient::SlowDiskLeaves, slow_disk_left_.is_reached());
