@@ -28,6 +28,9 @@ case $(sed -n 2p build/product) in
     echo $$ > "$NOTES/pid.$$" && mv "$NOTES/pid.$$" "$NOTES/pid" && exec sleep 60 ;;
 esac
 """
+SCENARIO = """import os, pathlib, sys
+sys.exit(sys.argv[1] in (pathlib.Path(os.environ["MENDFS_BIN"]).parent / "product").read_text())
+"""
 TESTS = """
 add_test(unit_words sh -c "! grep -q subtle product")
 add_test(sim_words true)
@@ -110,6 +113,16 @@ class Mutants(unittest.TestCase):
         self.assert_says(1, "the unchanged source fails test unit_grep first")
         self.add("quiet", test="Test: unit_grep 'quiet\n")
         self.assert_says(1, "a quote without an end")
+
+    def test_a_named_python_test_runs_with_the_programs_of_the_mutant(self):
+        self.write("tests/words_test.py", SCENARIO)
+        self.commit("right")
+        self.environment["MENDFS_BIN"] = str(self.root / "bin")
+        self.add("quiet", test="Test: tests/words_test.py quiet\n")
+        self.assert_says(0, "quiet caught by test tests/words_test.py quiet", arguments=["--quick"])
+        self.assertEqual(self.take_builds(), ["programs right", "programs quiet"])
+        self.add("quiet", test="Test: tests/words_test.py loud\n")
+        self.assert_says(1, "passes the test that it names", "quiet SURVIVED", arguments=["--quick"])
 
     def test_a_named_seed_goes_first_and_is_no_catch_by_itself(self):
         for line, finder in (("Seed: 4\r\n", "seed 4"), ("Seed: 1\n", "seed 3"), ("Seed: 5\n", "seed 3")):
