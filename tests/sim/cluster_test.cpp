@@ -254,12 +254,6 @@ TEST_CASE("a second writer dies in a file that has the strays of the first") {
   CHECK(outcome.excused.contains("a dead writer's last size is not found"));
 }
 
-TEST_CASE("a forced mirror succeeds although the closes of its rollback are reported late") {
-  const Outcome outcome = simulate(105331279007794);
-  CHECK(outcome.failure == "");
-  CHECK((outcome.met.has(Ingredient::Mirrors) && outcome.met.has(Ingredient::Restore)));
-}
-
 TEST_CASE("a new worker that asks twice waits for the sizes of its own files, and can clone them") {
   CHECK(simulate(864282787001161).failure == "");
 }

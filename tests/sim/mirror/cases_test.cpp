@@ -87,6 +87,21 @@ TEST_CASE_METHOD(Sites, "a file that --force cannot bring back is named, and arr
   check_arrived(mirrored().snapshot);
 }
 
+TEST_CASE_METHOD(Sites, "--force succeeds although the closes of its rollback are reported late", "[cases]") {
+  constexpr int kFileCount = 20;
+  for (int i = 0; i < kFileCount; ++i) file("/lab/" + std::to_string(i), "source");
+  mirrored();
+  // The snapshot overtakes a close in a few of the rounds.
+  for (int round = 0; round < 40; ++round) {
+    CAPTURE(round);
+    for (int i = 0; i < kFileCount; ++i) remove("/copy/" + std::to_string(i));
+    world.network().faults() = {.lost_per_million = 30'000, .late_per_million = 30'000, .late_max = 2s};
+    const std::string snapshot = mirrored({.keep = 1, .force = true}).snapshot;
+    world.network().faults() = {};
+    check_arrived(snapshot);
+  }
+}
+
 TEST_CASE_METHOD(Sites, "what somebody writes on the target during a run is in no received snapshot", "[cases]") {
   file("/lab/a", "source");
   const std::string first = mirrored().snapshot;
