@@ -254,10 +254,6 @@ TEST_CASE("a second writer dies in a file that has the strays of the first") {
   CHECK(outcome.excused.contains("a dead writer's last size is not found"));
 }
 
-TEST_CASE("a new worker that asks twice waits for the sizes of its own files, and can clone them") {
-  CHECK(simulate(864282787001161).failure == "");
-}
-
 TEST_CASE("a mirror does not take its own close for a write when a new leader is told of it again") {
   const Outcome outcome = simulate(864282787002333);
   CHECK(outcome.failure == "");

@@ -198,6 +198,30 @@ TEST_CASE("a new file whose size cannot be recovered holds up no other call", "[
   CHECK(run(mount.world, make_path(mount.fs(), "/folder", S_IFDIR | 0755)).ok());
 }
 
+TEST_CASE("a new worker that asks twice waits for the sizes of its own files, and can clone them", "[succession]") {
+  Workers mount;
+  SimProcess& machine = mount.cluster.new_client();
+  KeptMount other(machine.env(), mount.cluster.mount_options(machine));
+  REQUIRE(run(mount.world, other.start_worker()).ok());
+  REQUIRE(mount.put(0, std::string(4096, 'a')) == ErrorCode::Ok);
+  REQUIRE(run(mount.world, mount.fs().flush(mount.handle)).ok());
+  mount.fs().release(mount.handle);
+  // While a dataserver hears of no fence, the first question is refused, and the other mount gets the newest fence.
+  mount.cluster.data(0).loop().set_paused(true);
+  std::optional<Result<void>> started;
+  std::optional<Result<void>> unheard;
+  Scope scope;
+  scope.spawn(detail::keep_result(mount.kept.start_worker(), &started));
+  mount.world.run_for(1s);
+  scope.spawn(detail::keep_result(other.start_worker(), &unheard));
+  mount.world.run_for(timing::kSessionRenew + 1s);
+  mount.cluster.data(0).loop().set_paused(false);
+  REQUIRE(mount.world.run_until([&] { return started.has_value(); }));
+  REQUIRE(started->ok());
+  Layout layout;
+  CHECK(run(mount.world, clone_to_path(mount.fs(), mount.inode, "/clone", &layout)).code() == ErrorCode::Ok);
+}
+
 TEST_CASE("a handle reads all that others have written since its note", "[succession]") {
   Workers mount;
   mount.fs().release(mount.handle);
