@@ -18,6 +18,9 @@ from processes import DEADLINE
 RECORD = cluster.SHARED.parent / "compat" / "answers.txt"
 # Sizes depend on the machine, so a small integer fits both forms of a large one. These do not fit each other.
 ALSO_FITS = {"int": {"long", "digits"}, "long": {"int"}, "digits": {"int"}, "str": {"digits"}}
+# These are there only while a job waits, or once work in the background has ended.
+COMES_AND_GOES = re.compile(r"\.jobs\[]|job_waiting_seconds\.|\.snapshots\.(bytes|largest)|_snapshot_(frees_)?bytes|"
+                            r"\.rescue\.dataservers\[]|\.kept_in|\.events\[]\.path")
 FORM = (b'--x\r\nContent-Disposition: form-data; name="file"; filename="a"\r\n\r\ntext\r\n--x--\r\n',
         {"Content-Type": "multipart/form-data; boundary=x"})
 
@@ -52,8 +55,9 @@ def lost_keys(old, new):
 
 
 def write_record(answers):
-    RECORD.write_text("".join(f"{question}\t{' '.join(':'.join(key) for key in sorted(keys))}\n"
-                              for question, keys in sorted(answers.items())))
+    def lasting(keys):
+        return " ".join(f"{path}:{kind}" for path, kind in sorted(keys) if not COMES_AND_GOES.search(path))
+    RECORD.write_text("".join(f"{question}\t{lasting(keys)}\n" for question, keys in sorted(answers.items())))
 
 
 def read_record():
