@@ -205,6 +205,12 @@ TEST_CASE("a mount writes on although the restore has lost replica sets that it 
   CHECK(outcome.met.has(Ingredient::RescueAmidFaults));
 }
 
+TEST_CASE("a seed whose disks are all full goes without a rescue copy") {
+  const Outcome outcome = simulate(365679605009086);
+  CHECK(outcome.failure == "");
+  CHECK(outcome.excused.contains("no disk has room for a rescue copy"));
+}
+
 TEST_CASE("a seed ends where a drain and damage have taken both copies") {
   const Outcome outcome = simulate(622484185002000);
   CHECK(outcome.failure == "");
