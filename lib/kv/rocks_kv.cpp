@@ -12,6 +12,7 @@
 #include <rocksdb/write_batch.h>
 
 #include <algorithm>
+#include <filesystem>
 #include <span>
 #include <utility>
 
@@ -291,6 +292,9 @@ class RocksKv final : public Kv {
 
 rocksdb::Options options_for(const RocksOptions& wanted) {
   rocksdb::BlockBasedTableOptions table;
+  // RocksDB 9 (Debian 13) writes version 6 by default, which RocksDB 7.8 (Debian 12) reports as corruption. Disks move
+  // between hosts, so this is part of the stored format.
+  table.format_version = 5;
   table.block_cache = rocksdb::NewLRUCache(wanted.cache_bytes, 2);
   table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
   // Index and filters count against the cache, in parts: memory stays bounded however many entries there are.
@@ -362,6 +366,10 @@ Result<std::unique_ptr<Kv>> RocksKvFactory::open(const std::string& name) {
   } else if (!exists.ok()) {
     return error_from(exists, "looking for the key-value store " + path);
   }
+  // RocksDB lets everybody read its files, and they have all file names and the users' secrets. A filesystem without
+  // modes refuses this call, and the store works there all the same.
+  std::error_code ignored;
+  std::filesystem::permissions(path, std::filesystem::perms::owner_all, ignored);
 
   // Nobody reads its counters; keeping them is a tenth of a look-up.
   rocksdb::SetPerfLevel(rocksdb::PerfLevel::kDisable);

@@ -85,6 +85,20 @@ std::vector<std::filesystem::path> tables_of(const Store& store) {
   return tables;
 }
 
+TEST_CASE("tables are written in a format that the RocksDB of Debian 12 reads", "[kv]") {
+  Store store;
+  store.put("key", "value");
+  REQUIRE(store.checkpoint().ok());
+  std::vector<int> versions;
+  for (const auto& entry : std::filesystem::directory_iterator(store.directory.path() + "/store")) {
+    if (entry.path().extension() != ".sst") continue;
+    std::ifstream table(entry.path(), std::ios::binary);
+    // A table ends with its version in 4 bytes, the lowest first, and a magic number in 8.
+    versions.push_back(table.seekg(-12, std::ios::end).get());
+  }
+  CHECK(versions == std::vector{5});
+}
+
 TEST_CASE("an ordered map holds what was put and not what was removed", "[kv]") {
   Store store;
   KvBatch batch;
