@@ -144,7 +144,6 @@ std::string drop_in_text(const HostDisk& disk, const std::string& programs) {
       kDisksFile, unit_word(disk.folder), unit_word(programs + "/dataserver"), kDataserverSettings,
       to_string(disk.address));
   // The sandbox would hide these folders (systemd.exec(5)).
-  if (lies_in_one_of(disk.folder, {"/home/", "/root/", "/run/user/"})) text += "ProtectHome=read-only\n";
   if (lies_in_one_of(disk.folder, {"/tmp/", "/var/tmp/"})) text += "PrivateTmp=no\n";
   return text;
 }

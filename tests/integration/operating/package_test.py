@@ -49,6 +49,22 @@ class Services(unittest.TestCase):
         self.assertTrue(units)
         self.assertEqual([file.name for file in units if re.search(r"^ProtectClock=", file.read_text(), re.M)], [])
 
+    def test_starting_a_server_does_not_touch_home(self):
+        # For these settings systemd calls stat on /home, which hangs if that is a mount whose metaserver is down.
+        for file in (PACKAGING / "units").rglob("*"):
+            if file.is_file():
+                self.assertNotRegex(file.read_text(), r"(?m)^(ProtectHome=|ProtectSystem=strict|DynamicUser=)", file.name)
+
+    def test_only_the_gateway_has_a_capability(self):
+        def bounding_set(unit):
+            # systemd reads the drop-in last, and an empty value there would undo that of the unit.
+            text = "".join((PACKAGING / "units" / name).read_text() for name in (unit, "mendfs-.service.d/common.conf"))
+            return re.findall(r"(?m)^CapabilityBoundingSet=(.*)", text)
+        self.assertEqual({unit.name: bounding_set(unit.name) for unit in (PACKAGING / "units").glob("*.service")},
+                         {"mendfs-metaserver.service": [""], "mendfs-dataserver@.service": [""],
+                          "mendfs-gateway.service": ["CAP_NET_BIND_SERVICE"]})
+        self.assertIn("\nAmbientCapabilities=CAP_NET_BIND_SERVICE\n", (PACKAGING / "units/mendfs-gateway.service").read_text())
+
 
 class MountHelper(unittest.TestCase):
     """With a fuseclient that says what it was asked, and fails as often as it is told."""

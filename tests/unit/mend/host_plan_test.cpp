@@ -61,7 +61,7 @@ TEST_CASE("init writes the settings and a service for each disk, once", "[mend]"
         "#ports = [\"1\",\n#\"2\"]\nrack = \"r1\"\njoin = \"h1:1111\"\nscrub-every = 14\nlisten = \"0.0.0.0\"\n");
   CHECK_THAT(host.file("/etc/systemd/system/mendfs-dataserver@2224.service.d/disk.conf"),
              Contains("RequiresMountsFor=\"/home/5%% of #b\"\n") && Contains("ReadWritePaths=\"/home/5%% of #b\"\n") &&
-                 Contains("ProtectHome=read-only"));
+                 !Contains("ProtectHome"));
   CHECK(plan_init(host, key_of('f')).value().changes_nothing());
 
   host.busy_ports.erase(2223);
