@@ -5,6 +5,7 @@
 #include "dataserver/options.h"
 #include "dataserver/process/data_process.h"
 #include "dataserver/process/watchdog.h"
+#include "env/posix/system/service_manager.h"
 #include "program/server_program.h"
 
 namespace {
@@ -24,6 +25,7 @@ std::string own_unit() {
 
 int main(int argc, char** argv) {
   using namespace mendfs;
+  limit_service_manager_wait();
   dataserver::Options options;
   if (const auto exit_code = dataserver::parse_options(argc, argv, options)) return *exit_code;
   options.process.server.unit = own_unit();

@@ -15,6 +15,7 @@
 #include "cli/command_line.h"
 #include "cli/host_disks.h"
 #include "cli/known_metaservers.h"
+#include "cli/lab.h"
 #include "env/addresses.h"
 #include "env/posix/system/place.h"
 
@@ -242,7 +243,9 @@ std::optional<int> parse_options(int argc, const char* const* argv, Options& opt
   std::string listen;
   cli::add_listen(line.app(), listen);
   cli::add_plain(line.app(), options.plain);
+  cli::add_lab(line.app(), "corrupt, block.put, block.remove and node.stop", server.has_lab);
   if (const std::optional<int> exit_code = line.parse(argc, argv)) return exit_code;
+  cli::apply_lab_default(line.app(), server.has_lab);
   server.joins = join->count() > 0;
   if (const Result<void> placed = take_place(server, first); !placed.ok())
     return cli::report("dataserver", placed.error());

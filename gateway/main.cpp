@@ -11,6 +11,7 @@
 #include "env/posix/network/tls_network.h"
 #include "env/posix/posix_world.h"
 #include "env/posix/sockets/time_client.h"
+#include "env/posix/system/capabilities.h"
 #include "env/posix/system/kernel_clock.h"
 #include "env/posix/system/posix_threads.h"
 #include "env/posix/system/service_manager.h"
@@ -37,6 +38,7 @@ std::string client_name(const Address& address) {
 
 Task<void> start(gateway::Gateway* gateway, PosixLoop* loop, int* exit_code) {
   const Result<void> started = co_await gateway->start();
+  give_up_low_ports();
   if (started) co_return tell_service_manager();
   *exit_code = cli::report("gateway", started.error());
   loop->stop();
@@ -68,7 +70,8 @@ int main(int argc, char** argv) {
   PosixThreads verifiers(loop, PosixThreads::default_count());
   options.gateway.client.verifiers = &verifiers;
   const gateway::GuardOptions& guard = options.gateway.guard;
-  if (guard.password_hash.empty() && guard.anonymous != gateway::GuardOptions::Anonymous::Never)
+  if (!options.is_for_owner && guard.password_hash.empty() &&
+      guard.anonymous != gateway::GuardOptions::Anonymous::Never)
     if (const auto warning = cli::listening_warning(options.gateway.address, options.gateway.address))
       log.warn("{}", *warning);
 
@@ -81,6 +84,8 @@ int main(int argc, char** argv) {
   // The gateway acts with the key, so it does not act for those who may not read it.
   std::optional<Key> key;
   if ((*world)->has_key() && !options.is_for_everybody) key = *(*world)->key();
+  // A key that is in no file is for root and the gateway's user only.
+  if (!key && options.is_for_owner && !options.is_for_everybody) key = Key(KeyLines());
   PosixByteNetwork byte_network(loop, log, std::move(key));
   std::unique_ptr<ByteNetwork> tls;
   if (!options.tls_certificate_file.empty() || !options.tls_key_file.empty()) {

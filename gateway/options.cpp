@@ -31,6 +31,7 @@ struct Words {
   std::vector<std::string> time_servers;
   bool no_password = false;
   bool anonymous = false;
+  bool admits_owner = false;
 };
 
 Result<User> find_user(const std::string& name) {
@@ -100,8 +101,12 @@ Result<void> take(const Words& words, GatewayOptions& options) {
   if (!words.password_file.empty()) {
     MENDFS_TRY(options.guard.password_hash, read_hash(words.password_file));
   }
-  if (words.anonymous) options.guard.anonymous = GuardOptions::Anonymous::Always;
-  if (is_loopback(words.listen) || words.no_password || words.anonymous) return {};
+  if (words.admits_owner && (words.no_password || words.anonymous || !words.password_file.empty()))
+    return Error{ErrorCode::InvalidArgument,
+                 "--admit-owner cannot be combined with --anonymous, --no-password or --password-file"};
+  const bool needs_no_account = words.anonymous || words.admits_owner;
+  if (needs_no_account) options.guard.anonymous = GuardOptions::Anonymous::Always;
+  if (is_loopback(words.listen) || words.no_password || needs_no_account) return {};
   // Other machines are never let in just because the last user has gone.
   if (words.password_file.empty()) options.guard.anonymous = GuardOptions::Anonymous::Never;
   if (!options.text_ports.empty())
@@ -130,6 +135,7 @@ Result<std::string> url_of_port(std::string given, std::uint16_t port, const Opt
 Result<void> take_urls(Options& options) {
   GatewayOptions& gateway = options.gateway;
   MENDFS_TRY(gateway.url, url_of_port(gateway.url, gateway.address.port, options));
+  gateway.is_s3_url_given = !gateway.s3_url.empty();
   MENDFS_TRY(gateway.s3_url, url_of_port(gateway.s3_url, gateway.s3_port, options));
   return {};
 }
@@ -147,6 +153,8 @@ void add_access_options(CLI::App& app, Words& words, Options& options) {
                "While there are no users, let everybody in: other machines, and users who may not read the key");
   app.add_flag("--anonymous", words.anonymous, "Ask for no account, even if there are users (mend user add)")
       ->excludes(password);
+  app.add_flag("--admit-owner", words.admits_owner,
+               "The same, but only for root, the gateway's user and local users who may read the cluster key");
   CLI::Option* certificate = app.add_option("--tls-cert", options.tls_certificate_file,
                                             "Serve HTTPS with this certificate and its chain (PEM)")
                                  ->type_name("FILE");
@@ -208,6 +216,7 @@ std::variant<Options, int> parse_options(int argc, const char* const* argv) {
   options.log_file = line.log_file();
   options.key_file = line.key_file();
   options.is_for_everybody = words.no_password;
+  options.is_for_owner = words.admits_owner || (is_loopback(words.listen) && !words.anonymous);
   return options;
 }
 

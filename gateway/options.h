@@ -18,6 +18,7 @@ struct Options {
   std::string tls_key_file;
   std::vector<std::string> trusted_proxies;
   bool is_for_everybody = false;  // --no-password: also for those who may not read the key
+  bool is_for_owner = false;      // without a cluster key, only root and the gateway's user need no login
 };
 
 /// Or the exit code with which to end at once.

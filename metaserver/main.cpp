@@ -25,6 +25,7 @@ std::optional<answers::Referral> referral_of_host(const Address& self) {
 
 int main(int argc, char** argv) {
   using namespace mendfs;
+  limit_service_manager_wait();
   metaserver::Options options;
   if (const auto exit_code = metaserver::parse_options(argc, argv, options)) return *exit_code;
   ServerProgram program;
@@ -48,6 +49,7 @@ int main(int argc, char** argv) {
   server_options.refer = [&] { return referral_of_host(options.known_as); };
   server_options.copy_count = options.redundancy.copies.value_or(kCopyCountDefault);
   server_options.write_min = options.redundancy.write_min;
+  server_options.has_lab = options.has_lab;
   server_options.plan = options.plan;
   server_options.block_size = options.redundancy.block_size.value_or(kBlockSizeDefault);
   server_options.checkpoint_every = std::chrono::minutes(options.checkpoint_minutes);

@@ -6,6 +6,7 @@
 
 #include "cli/command_line.h"
 #include "cli/known_metaservers.h"
+#include "cli/lab.h"
 #include "env/addresses.h"
 #include "metaserver/group/cluster_file.h"
 
@@ -61,6 +62,7 @@ std::optional<int> parse_options(int argc, const char* const* argv, Options& opt
   cli::add_listen(line.app(), listen);
   cli::add_plain(line.app(), options.plain);
   line.app().add_flag("--no-surfstore", options.hides_surfstore, "Do not answer surfstore.* at the address of --plain");
+  cli::add_lab(line.app(), "surfstore.crash", options.has_lab);
   line.app().add_option("--dir", options.directory, "Where the metadata is kept; made if missing (metastore)");
   line.app().add_flag("--join", options.joins, "Wait in an empty directory until other metaservers add this one");
   cli::add_redundancy(line.app(), options.redundancy);
@@ -78,6 +80,7 @@ std::optional<int> parse_options(int argc, const char* const* argv, Options& opt
       ->type_name("N")
       ->check(CLI::Range(1, INT32_MAX));
   if (const std::optional<int> exit_code = line.parse(argc, argv)) return exit_code;
+  cli::apply_lab_default(line.app(), options.has_lab);
   const Result<Address> known_as = own_address(self, options.founders, line.app().get_config_ptr()->count() > 0);
   if (!known_as.ok()) return cli::report("metaserver", known_as.error());
   options.known_as = *known_as;

@@ -24,6 +24,7 @@ struct Options {
   std::string key_file;  // empty: not named
   std::optional<Address> plain;
   bool hides_surfstore = false;
+  bool has_lab = true;
   cli::Redundancy redundancy;  // of a new filesystem
   PlanOptions plan;
   unsigned checkpoint_minutes = 60;

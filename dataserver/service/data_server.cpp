@@ -89,6 +89,18 @@ HttpReply text_reply(unsigned status, std::string body) {
   return reply;
 }
 
+/// block.put and block.remove count as fault injection, because they change blocks whatever snapshots hold them.
+Result<rpc::Call> parse_allowed_call(const std::string& body, bool has_lab) {
+  Result<rpc::Call> call = rpc::parse_call(body);
+  if (!call.ok() || has_lab) return call;
+  for (const char* method : {"block.corrupt", "block.put", "block.remove", "node.stop"})
+    if (call->method == method)
+      return Error{ErrorCode::NotPermitted,
+                   "fault injection is off on this dataserver: to allow it, set lab = true in "
+                   "/etc/mendfs/dataserver.conf and restart the dataserver"};
+  return call;
+}
+
 }  // namespace
 
 class DataServer::Parts final : public ConnectionHandler, public GuestHandler {
@@ -140,7 +152,13 @@ Task<HttpReply> DataServer::Parts::on_guest(HttpRequest request, Rights rights) 
         "XML-RPC is at /RPC2 (system.listMethods says what there is), the state at /health, /ready and /metrics\n");
   if (request.method != "POST") co_return text_reply(405, "XML-RPC calls are POSTed\n");
   HttpReply reply;
-  reply.body = co_await service->table.answer(std::move(request.body), rights);
+  Result<rpc::Call> call = parse_allowed_call(request.body, options.has_lab);
+  if (call.ok()) {
+    call->rights = rights;
+    reply.body = co_await service->table.answer(std::move(*call));
+  } else {
+    reply.body = rpc::write_fault(call.error());
+  }
   co_return reply;
 }
 

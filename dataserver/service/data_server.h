@@ -42,6 +42,7 @@ struct DataServerOptions {
   std::string unit;               // of systemd, that it runs as; empty: none
   store::StoreOptions store;
   ScrubOptions scrub;
+  bool has_lab = true;  // whether fault injection is allowed
 };
 
 class DataServer {

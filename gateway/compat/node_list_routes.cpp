@@ -110,6 +110,7 @@ Answer move_node(Backend* backend, std::string node, bool is_out) {
   MENDFS_CO_TRY(const std::vector<Address> servers, co_await backend->cluster.dataservers());
   if (!slot || *slot >= servers.size()) co_return error_reply(404, "There is no such node.");
   const Result<rpc::Value> done = co_await backend->cluster.ask(*slot, is_out ? "node.stop" : "node.start");
+  if (done.code() == ErrorCode::NotPermitted) co_return error_reply(500, node + ": " + done.error().message + ".");
   // Who is out answers nothing but the call to come back.
   if (!done && !is_out) co_return error_reply(500, node + " does not answer: its program must be started by hand.");
   const auto lists = backend->tree.filesystem().lists();

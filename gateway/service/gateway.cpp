@@ -5,6 +5,7 @@
 #include <chrono>
 #include <utility>
 
+#include "answers/guest_view.h"
 #include "base/metrics_text.h"
 #include "env/addresses.h"
 #include "gateway/compat/coordinator_routes.h"
@@ -26,8 +27,10 @@ constexpr std::size_t kTextConnectionsMax = 256;
 
 Answer tell_health(Exchange&, Arguments) { co_return text_reply("OK"); }
 
-Answer tell_status(Cluster* cluster, Tree* tree, bool has_lab) {
-  const Result<answers::StatusReport> report = co_await cluster->status();
+Answer tell_status(Cluster* cluster, Tree* tree, const Caller* caller, bool has_lab) {
+  if (!caller->is_admin()) co_return error_reply(403, "This is for administrators. Your files are under /fs/.");
+  Result<answers::StatusReport> report = co_await cluster->status();
+  if (report && caller->is_guest) answers::hide_private_names(*report);
   Json status;
   if (!report) {
     status["state"] = "down";
@@ -53,6 +56,13 @@ Answer tell_time(Cluster* cluster, ClockSync clock, double now) {
   answer["logical_clock"] = status.index;
   answer["ntp_sync_status"] = clock.is_kept_right ? 1 : 0;
   co_return json_reply(answer);
+}
+
+s3::Names s3_names(const GatewayOptions& options) {
+  s3::Names names{options.guard.own_names, options.guard.machine_names, options.is_s3_url_given ? options.s3_url : ""};
+  for (const std::string& url : {options.url, options.s3_url})
+    if (const std::optional<std::string> authority = split_target(url).authority) names.others.push_back(*authority);
+  return names;
 }
 
 }  // namespace
@@ -112,8 +122,9 @@ void Gateway::add_main_site() {
   add_site(options_.address.port, [&](Routes& routes) {
     routes.add("GET", "/health", &tell_health);
     routes.add("GET", "/metrics", [this](Exchange&, Arguments) { return tell_metrics(); });
-    routes.add("GET", "/api/status",
-               [this](Exchange&, Arguments) { return tell_status(&cluster_, &tree_, options_.has_lab); });
+    routes.add_for_users("GET", "/api/status", [this](Exchange&, const Caller& caller, Arguments) {
+      return tell_status(&cluster_, &tree_, &caller, options_.has_lab);
+    });
     routes.add("GET", "/api/time/sync", [this](Exchange&, Arguments) {
       const double now = static_cast<double>(env_.loop.wall_now()) / 1e9;
       return tell_time(&cluster_, clock_.now(), now);
@@ -177,7 +188,7 @@ Task<Result<void>> Gateway::start() {
   }
   // Before the port that says whether the gateway is up.
   if (options_.s3_port != 0) {
-    s3_.emplace(tree_, uploads_, accounts_, backend_.threads, env_.log, load_, options_.guard.own_names);
+    s3_.emplace(tree_, uploads_, accounts_, backend_.threads, env_.log, load_, s3_names(options_));
     MENDFS_CO_TRY_VOID(s3_->start(http_network(), {options_.address.host, options_.s3_port}));
   }
   for (const Port& port : sites_) {

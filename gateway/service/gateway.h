@@ -41,6 +41,7 @@ struct GatewayOptions {
   std::uint16_t s3_port = 0;              // 0: none
   std::string url;                        // under which people reach the main port
   std::string s3_url;
+  bool is_s3_url_given = false;  // otherwise s3_url is a guess
   ClockOptions clock;
   bool has_lab = false;  // the dashboard may damage blocks
 };

@@ -205,11 +205,14 @@ Task<Admission> Guard::identify(Exchange* exchange) {
     if (given) is_right = co_await password_->is_right(given->secret);
     co_return is_right ? Admission() : ask_to_log_in("This needs a password.");
   }
-  if (is_for_guests(request) || !exchange->is_from_guest()) co_return Admission();
+  Admission admission;
+  admission.caller.is_guest = exchange->is_from_guest();
+  if (!admission.caller.is_guest || is_for_guests(request)) co_return admission;
   if (users_exist) co_return ask_for_account(request);
-  co_return turned_down(error_reply(403,
-                                    "Only users who may read the filesystem's key can do this. To let others in, give "
-                                    "them accounts (mend user add), or start the gateway with --password-file."));
+  co_return turned_down(
+      error_reply(403,
+                  "Only root, the gateway's user and users who may read the cluster key can do this. "
+                  "To let others in, give them accounts (mend user add), or start the gateway with --password-file."));
 }
 
 /// The token alone decides. No foreign site can make a browser send it without knowing it, so any Host will do.

@@ -23,6 +23,7 @@ using Action = std::function<Answer(Exchange&, Arguments)>;
 /// Whom the Guard has let in.
 struct Caller {
   std::optional<Account> account;  // none: it acts as the gateway's own user
+  bool is_guest = false;           // has neither the cluster key nor a login, and reaches only is_for_guests() routes
   bool is_admin() const { return !account || account->is_admin; }
   bool is_visitor() const { return account && account->grant.is_visitor; }
 };

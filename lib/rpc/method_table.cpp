@@ -60,7 +60,7 @@ Error no_rights(const std::string& name) {
   return {ErrorCode::NotPermitted, Reason::NoRights,
           "'" + name +
               "' is for those who have the filesystem's key: root, the servers' user "
-              "and the group of the key's file"};
+              "and the group of the key's file. A server without a key admits only root and its own user"};
 }
 
 using Methods = std::map<std::string, Method>;

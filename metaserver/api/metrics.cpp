@@ -1,5 +1,9 @@
 #include "metaserver/api/metrics.h"
 
+#include <algorithm>
+#include <map>
+
+#include "answers/guest_view.h"
 #include "answers/mount_events.h"
 #include "base/metrics_text.h"
 #include "rpc/answer.h"
@@ -63,13 +67,23 @@ void tell_of_rescue(MetricsText& text, const std::string& prefix, const answers:
             static_cast<double>(rescue.behind_seconds));
 }
 
+/// Callers without the cluster key see no paths, and two samples must not have the same labels. So they get a single
+/// sample with the worst value, on which the same alerts fire.
+void add_for_mirrors(MetricsText& text, const std::vector<answers::MirrorStatus>& all,
+                     std::uint64_t (*value_of)(const answers::MirrorStatus&)) {
+  std::map<std::string, std::uint64_t> by_path;
+  for (const answers::MirrorStatus& one : all) by_path[one.path] = std::max(by_path[one.path], value_of(one));
+  for (const auto& [path, value] : by_path) text.add(static_cast<double>(value), {{"path", path}});
+}
+
 void tell_of_mirrors(MetricsText& text, const std::string& prefix, const std::vector<answers::MirrorStatus>& all) {
+  using Mirror = answers::MirrorStatus;
   text.begin(prefix + "mirror_age_seconds", "gauge", "The age of the newest snapshot that a folder has received.");
-  for (const answers::MirrorStatus& one : all) text.add(static_cast<double>(one.age_seconds), {{"path", one.path}});
+  add_for_mirrors(text, all, [](const Mirror& one) { return one.age_seconds; });
   text.begin(prefix + "mirror_late", "gauge", "1 if two runs of its mirror are missing.");
-  for (const answers::MirrorStatus& one : all) text.add(one.is_late() ? 1 : 0, {{"path", one.path}});
+  add_for_mirrors(text, all, [](const Mirror& one) -> std::uint64_t { return one.is_late() ? 1 : 0; });
   text.begin(prefix + "mirror_lacks_files", "gauge", "1 if the source of that snapshot could not read some files.");
-  for (const answers::MirrorStatus& one : all) text.add(one.is_whole ? 0 : 1, {{"path", one.path}});
+  add_for_mirrors(text, all, [](const Mirror& one) -> std::uint64_t { return one.is_whole ? 0 : 1; });
 }
 
 void tell_of_snapshots(MetricsText& text, const std::string& prefix, const answers::SnapshotsStatus& snapshots) {
@@ -80,8 +94,10 @@ void tell_of_snapshots(MetricsText& text, const std::string& prefix, const answe
             static_cast<double>(*snapshots.bytes));
   if (!snapshots.largest || snapshots.largest->empty()) return;
   text.begin(prefix + "snapshot_frees_bytes", "gauge", "What its deletion would free, of the largest snapshots.");
-  for (const answers::LargeSnapshot& one : *snapshots.largest)
+  for (const answers::LargeSnapshot& one : *snapshots.largest) {
     text.add(static_cast<double>(one.frees_bytes), {{"path", one.path}, {"name", one.name}});
+    if (one.path == answers::kHiddenName) break;  // the smaller ones would have the same labels
+  }
 }
 
 }  // namespace

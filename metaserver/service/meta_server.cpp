@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "metaserver/api/guest_replies.h"
 #include "metaserver/api/metrics.h"
 #include "metaserver/group/checkpoints.h"
 #include "metaserver/group/group_methods.h"
@@ -20,6 +21,9 @@ namespace {
 constexpr auto kStartLookEvery = std::chrono::milliseconds(100);
 constexpr auto kLastChangesWait = std::chrono::milliseconds(500);
 constexpr auto kLastChangesLookEvery = std::chrono::milliseconds(10);
+constexpr const char* kMetaserverLabIsOff =
+    "fault injection is off on this metaserver: to allow it, set lab = true in /etc/mendfs/metaserver.conf and restart "
+    "the metaserver";
 
 HttpReply plain(unsigned status, std::string text) {
   return {.status = status, .content_type = "text/plain; charset=utf-8", .body = std::move(text)};
@@ -40,7 +44,7 @@ struct MetaServer::Parts : ConnectionHandler, GuestHandler {
   bool works() const;
   bool is_ready() const;
   HttpReply tell_state(bool is_good) const;
-  Task<HttpReply> tell_metrics();
+  Task<HttpReply> tell_metrics(Rights rights);
   Task<HttpReply> on_request(HttpRequest request) override { return on_guest(std::move(request), Rights::All); }
   Task<HttpReply> on_guest(HttpRequest request, Rights rights) override;
   Task<Result<std::string>> answer_as_leader(rpc::Call call);
@@ -191,11 +195,12 @@ HttpReply MetaServer::Parts::tell_state(bool is_good) const {
   return plain(is_good ? 200 : 503, is_serving() ? service->health() : not_serving() + "\n");
 }
 
-Task<HttpReply> MetaServer::Parts::tell_metrics() {
+Task<HttpReply> MetaServer::Parts::tell_metrics(Rights rights) {
   if (!is_serving()) co_return metrics_reply(Error{ErrorCode::Unavailable, not_serving()}, {});
   const CallTable calls = service->calls();
   rpc::Call question{"ring.health", {}};
-  const Result<std::string> status = co_await answer_as_leader(std::move(question));
+  Result<std::string> status = co_await answer_as_leader(std::move(question));
+  if (status.ok() && rights != Rights::All) *status = reply_for_guest("ring.health", std::move(*status));
   HttpReply reply = metrics_reply(status, calls);
   if (!is_serving()) co_return reply;
   rpc::Call of_mounts{"mount.events", {}};
@@ -207,7 +212,7 @@ Task<HttpReply> MetaServer::Parts::tell_metrics() {
 Task<HttpReply> MetaServer::Parts::on_guest(HttpRequest request, Rights rights) {
   if (request.target == "/health") co_return tell_state(works());
   if (request.target == "/ready") co_return tell_state(is_ready());
-  if (request.target == "/metrics") co_return co_await tell_metrics();
+  if (request.target == "/metrics") co_return co_await tell_metrics(rights);
   if (request.target != rpc::kTarget)
     co_return plain(404, "XML-RPC is at /RPC2, the state at /health, /ready and /metrics\n");
   if (request.method != "POST") co_return plain(405, "XML-RPC takes POST\n");
@@ -216,6 +221,10 @@ Task<HttpReply> MetaServer::Parts::on_guest(HttpRequest request, Rights rights) 
   Result<rpc::Call> call = rpc::parse_call(request.body);
   if (!call.ok()) {
     reply.body = rpc::write_fault(call.error());
+    co_return reply;
+  }
+  if (call->method == "surfstore.crash" && !options.has_lab) {
+    reply.body = rpc::write_fault({ErrorCode::NotPermitted, kMetaserverLabIsOff});
     co_return reply;
   }
   if (options.hides_surfstore && rights != Rights::All)
@@ -230,8 +239,10 @@ Task<HttpReply> MetaServer::Parts::on_guest(HttpRequest request, Rights rights) 
   if (is_of_all) {
     reply.body = co_await methods_of_all.answer(std::move(*call));
   } else {
+    const std::string method = call->method;
     Result<std::string> answer = co_await answer_as_leader(std::move(*call));
     reply.body = answer.ok() ? std::move(*answer) : rpc::write_fault(answer.error());
+    if (rights != Rights::All) reply.body = reply_for_guest(method, std::move(reply.body));
   }
   co_return reply;
 }

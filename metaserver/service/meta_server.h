@@ -60,6 +60,8 @@ struct MetaServerOptions {
   PlanOptions plan = {};
   /// Files without a name are kept so long for a client that has lapsed with them open.
   Duration keep_left_open = LeftOpen::kKeptFor;
+  /// Whether surfstore.crash is allowed.
+  bool has_lab = true;
 };
 
 class MetaServer {

@@ -156,6 +156,20 @@ class Start(Scenario):
         manager.settimeout(DEADLINE)
         self.assertEqual(manager.recv(64), b"READY=1")
 
+    def test_a_store_that_hangs_does_not_hold_up_the_boot(self):
+        system = self.cluster(dataservers=2)
+        system.kill_all()
+        manager, reporting = self.service_manager(system)
+        for server in (system.metaserver, system.dataserver(0)):
+            [current] = server.store.glob("*/CURRENT")
+            current.unlink()
+            os.mkfifo(current)  # opening it blocks for ever
+            server.command[:0] = reporting
+            server.start(wait=False)
+        manager.settimeout(DEADLINE)
+        heard = sorted(manager.recv(128).partition(b";")[0] for _ in range(4))
+        self.assertEqual(heard, [b"READY=1"] * 2 + [b"STATUS=Opening the store"] * 2)
+
 
 class Log(Scenario):
     def test_a_name_stays_on_its_line(self):

@@ -29,6 +29,7 @@ struct Call {
   Objects& objects;
   KeyVersions& versions;
   Multipart& multipart;
+  const std::string& given_url;  // Names::url
 
   /// Reads all of a small body, and verifies it.
   Task<Result<std::string>> read_text(Payload payload);

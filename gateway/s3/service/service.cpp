@@ -102,13 +102,13 @@ struct Service::Parts {
 };
 
 Service::Service(Tree& tree, Uploads& uploads, Accounts& accounts, Threads& threads, Logger& log,
-                 client::LoadMeter& load, std::vector<std::string> own_names)
+                 client::LoadMeter& load, Names names)
     : tree_(tree),
       uploads_(uploads),
       accounts_(accounts),
       threads_(threads),
       load_(load),
-      own_names_(std::move(own_names)),
+      names_(std::move(names)),
       parts_(new Parts{Records(tree), SortedFolders(tree, threads), TrashedKeys(), Expiry(tree, accounts, log)}),
       server_(tree.loop(), log, *this) {}
 
@@ -121,7 +121,8 @@ Result<void> Service::start(ByteNetwork& network, const Address& address) {
 }
 
 Task<Result<Reply>> Service::answer(Exchange* exchange, std::string request_id) {
-  MENDFS_CO_TRY(Head head, head_of(exchange->request(), own_names_));
+  MENDFS_CO_TRY_VOID(check_host(exchange->request(), names_.own, names_.others));
+  MENDFS_CO_TRY(Head head, head_of(exchange->request(), names_.own));
   MENDFS_CO_TRY(const bool has_cors_rule, co_await apply_cors(*exchange, &head, tree_, accounts_));
   if (head.method == "OPTIONS") co_return preflight_reply(head, has_cors_rule);
   const std::int64_t now = second_of(tree_.loop().wall_now());
@@ -139,8 +140,8 @@ Task<Result<Reply>> Service::answer(Exchange* exchange, std::string request_id) 
   Objects objects(tree, uploads, parts_->records);
   KeyVersions versions(tree, objects, parts_->records, account->is_admin);
   Multipart multipart(tree, uploads, objects, parts_->records, threads_);
-  Call call{*exchange,       request_id,      head,    sender.signer, *account, threads_, tree, parts_->records,
-            parts_->folders, parts_->trashed, objects, versions,      multipart};
+  Call call{*exchange,       request_id,      head,    sender.signer, *account,  threads_,  tree, parts_->records,
+            parts_->folders, parts_->trashed, objects, versions,      multipart, names_.url};
   if (operation->about != About::All && operation->answer != &answer_create_bucket)
     MENDFS_CO_TRY_VOID(co_await find_bucket(tree, head.bucket));
   co_return co_await operation->answer(call);

@@ -12,11 +12,18 @@
 
 namespace mendfs::gateway::s3 {
 
+/// How clients call the S3 port.
+struct Names {
+  std::vector<std::string> own;     // from --host-name: BUCKET.NAME is that bucket
+  std::vector<std::string> others;  // further host names, with which the bucket is in the path
+  std::string url;                  // from --s3-url; empty: each request's Host says it
+};
+
 class Service final : private HttpHandler {
  public:
-  /// `tree` and `uploads` are the gateway's own, not a user's. head_of() explains `own_names`.
+  /// `tree` and `uploads` are the gateway's own, not a user's.
   Service(Tree& tree, Uploads& uploads, Accounts& accounts, Threads& threads, Logger& log, client::LoadMeter& load,
-          std::vector<std::string> own_names);
+          Names names);
   ~Service() override;
 
   /// Begins to serve, and to remove uploads that have expired. The network outlives the service.
@@ -34,7 +41,7 @@ class Service final : private HttpHandler {
   Accounts& accounts_;
   Threads& threads_;
   client::LoadMeter& load_;
-  const std::vector<std::string> own_names_;
+  const Names names_;
   std::unique_ptr<Parts> parts_;
   HttpServer server_;  // last: its connections use all of the above
 };

@@ -132,6 +132,14 @@ Task<Result<Object>> join_parts(Call* call, Key key, Completion completion) {
   co_return co_await call->multipart.complete(std::move(upload), std::move(key), std::move(completion));
 }
 
+std::string url_of_object(const Call& call) {
+  const Head& head = call.head;
+  if (!call.given_url.empty()) return call.given_url + encode_path("/" + head.bucket + "/" + head.key);
+  const Request& request = call.exchange.request();
+  return (request.is_encrypted ? "https://" : "http://") + request.find("Host").value_or(to_string(request.own)) +
+         encode_path(decode_percent(head.path).value_or(""));
+}
+
 Outcome complete_upload(Call* call, Key key, Completion completion) {
   const Result<Object> joined = co_await join_parts(call, key, completion);
   Record record;
@@ -147,9 +155,7 @@ Outcome complete_upload(Call* call, Key key, Completion completion) {
   }
   Document document("CompleteMultipartUploadResult");
   const Head& head = call->head;
-  document.add("Location", encode_path(decode_percent(head.path).value_or("")))
-      .add("Bucket", head.bucket)
-      .add("Key", head.key);
+  document.add("Location", url_of_object(*call)).add("Bucket", head.bucket).add("Key", head.key);
   document.add("ETag", record.quoted_etag()).add_checksum(record.checksum);
   if (record.checksum.algorithm) document.add("ChecksumType", type_of(record.checksum));
   co_return document.reply();

@@ -36,16 +36,16 @@ bool is_checksum_of_nothing(const std::string& name, const std::string& value) {
   });
 }
 
-/// Brings a host name into the form in which DNS compares names.
+/// Brings a host name into the form in which DNS compares names, without a port.
 std::string plain_host(std::string_view name) {
+  name = name.substr(0, name.find(':'));
   if (name.ends_with('.')) name.remove_suffix(1);
   return lower_case(name);
 }
 
 /// If the host lies below several of the gateway's names, the longest one counts.
 std::optional<std::string> bucket_in_host(const Request& request, const std::vector<std::string>& own_names) {
-  const std::string authority = request.find("Host").value_or("");
-  const std::string host = plain_host(std::string_view(authority).substr(0, authority.find(':')));
+  const std::string host = plain_host(request.find("Host").value_or(""));
   std::optional<std::string> bucket;
   for (const std::string& own_name : own_names) {
     const std::string name = plain_host(own_name);
@@ -78,6 +78,18 @@ Result<Head> head_of(const Request& request, const std::vector<std::string>& own
     if (!is_new) place->second.append(",").append(field.value);
   }
   return head;
+}
+
+Result<void> check_host(const Request& request, const std::vector<std::string>& own_names,
+                        const std::vector<std::string>& other_names) {
+  const std::string host = plain_host(request.find("Host").value_or(""));
+  const auto dots = std::ranges::count(host, '.');
+  if (dots == 0 || (dots == 3 && host.find_first_not_of("0123456789.") == std::string::npos)) return {};
+  const auto is_host = [&host](const std::string& name) { return plain_host(name) == host; };
+  if (std::ranges::any_of(own_names, is_host) || std::ranges::any_of(other_names, is_host)) return {};
+  if (bucket_in_host(request, own_names)) return {};
+  return fault(kAccessDenied, "this gateway is not called " + host +
+                                  ": start it with --host-name and the name of the endpoint, without the bucket");
 }
 
 void take_fields_from_query(Head& head) {

@@ -27,6 +27,11 @@ struct Head {
 /// If the Host lies below one of the gateway's `own_names`, and is none of them, what stands before that name is the
 /// bucket. Otherwise the first name of the path is.
 Result<Head> head_of(const Request& request, const std::vector<std::string>& own_names = {});
+/// Fails with AccessDenied if the Host is a name that the gateway does not know. Such a name may begin with a bucket,
+/// and then the first name of the object key would be taken for the bucket. Addresses and names without a dot always
+/// pass.
+Result<void> check_host(const Request& request, const std::vector<std::string>& own_names,
+                        const std::vector<std::string>& other_names);
 
 /// A presigned URL may have fields in its query. Once its signature is verified, they count as fields.
 void take_fields_from_query(Head& head);

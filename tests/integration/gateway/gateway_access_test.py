@@ -1,4 +1,4 @@
-"""Who may use a gateway: the password, and the users of its machine when the filesystem has a key."""
+"""Who may use a gateway: the password, and the users of its machine."""
 
 import os
 import secrets
@@ -120,8 +120,20 @@ class OtherUsers(Scenario):
         self.assertEqual(self.gateway.ask("PUT", "/fs/file", b"x")[0], 201)
         self.assertEqual(self.nobody_asks("GET /fs/file"), 403)
 
-    def test_without_a_key_everybody_may(self):
-        self.start(with_key=False)
+    def test_without_a_key_others_may_only_ask_for_the_status(self):
+        node_port, s3_port = self.system.ports.take(), self.system.ports.take()
+        self.start("--node-ports", node_port, "--s3", s3_port, with_key=False)
+        self.assertEqual(self.gateway.ask("PUT", "/fs/file", b"x")[0], 201)
+        for request in ("GET /fs/file", "DELETE /fs/file", "GET /dav/file"):
+            self.assertEqual(self.nobody_asks(request), 403, request)
+        for port, target in ((node_port, "/store/file"), (s3_port, "/")):
+            self.assertIn(" 403 ", self.nobody_says(port, f"GET {target} HTTP/1.0\r\n\r\n"))
+        self.assertEqual(self.nobody_says(self.text_ports[1], "CREATE_FILE:a"), "ACCESS_DENIED")
+        for request in ("GET /health", "GET /metrics", "GET /api/status"):
+            self.assertEqual(self.nobody_asks(request), 200, request)
+
+    def test_without_a_key_anonymous_lets_everybody_in(self):
+        self.start("--anonymous", with_key=False)
         self.assert_nobody_may_do_all()
 
     def test_a_gateway_that_is_for_everybody(self):

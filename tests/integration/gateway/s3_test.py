@@ -241,7 +241,8 @@ class Objects(WithS3):
 
 class HostNames(WithS3):
     def test_the_bucket_may_be_in_the_host_name(self):
-        _, port = self.start_s3("named", "--host-name", "files.test", "--host-name", "s3.files.test")
+        _, port = self.start_s3("named", "--host-name", "files.test", "--host-name", "s3.files.test",
+                                "--s3-url", "https://s3.proxy.test:8443")
         for bucket in ("logs", "tmp", "my.photos"):
             self.s3.create_bucket(Bucket=bucket)
         self.s3.put_object(Bucket="logs", Key="today", Body=b"a log")
@@ -257,8 +258,11 @@ class HostNames(WithS3):
         self.assertEqual(self.read("logs/today"), b"a photo")
         for host in ("box.files.test", "BOX.Files.Test.", "box.s3.files.test"):
             self.assertEqual(get(host, "/logs/today"), b"a photo", host)
-        for host in ("files.test", f"s3.files.test:{port}", "box.otherfiles.test", "box.localhost", f"[::1]:{port}"):
+        for host in ("files.test", f"s3.files.test:{port}", "localhost", "gateway", "s3.proxy.test", f"[::1]:{port}"):
             self.assertEqual(get(host, "/logs/today"), b"a log", host)
+        for host in ("box.otherfiles.test", "box.localhost", "box.s3.proxy.test", "7.127.0.0.1"):
+            self.assertEqual([ask(method, host, "/logs/today") for method in ("PUT", "DELETE", "GET")], [403] * 3, host)
+        self.assertEqual(get("files.test", "/logs/today"), b"a log")
         self.assertIn(b"<Key>logs/today</Key>", get("box.files.test", "/?list-type=2"))
         self.assertIn(b"<Name>tmp</Name>", get("files.test", "/"))
         self.assertEqual(ask("PUT", "my.photos.files.test", "/a", b"1"), 200)

@@ -77,6 +77,13 @@ class Uploads(WithUploads):
         self.assertEqual((unharmed.send(body), self.read("file")), (200, b"old"))
         eventually(lambda: self.tree() == ["file", "other"], "nothing is left")
 
+    def test_the_location_of_a_completed_upload_is_its_url(self):
+        def location(client):
+            return client.complete_multipart_upload(**self.in_parts(client, "a b", b"1"))["Location"]
+        self.assertEqual(location(self.s3), f"http://127.0.0.1:{self.port}/box/a%20b")
+        _, port = self.start_s3("proxied", "--s3-url", "https://s3.example.org")
+        self.assertEqual(location(self.client(port)), "https://s3.example.org/box/a%20b")
+
     def test_who_may_put_a_small_object_may_put_a_large_one(self):
         bob = self.client(self.port, self.add_user("bob", "--home", "/ann", "--uid", 2345, "--groups", 77))
         self.box.parent.chmod(0o755)

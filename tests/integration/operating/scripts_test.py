@@ -8,6 +8,7 @@ import signal
 import socket
 import subprocess
 import tempfile
+import unittest
 
 import cluster
 from cluster import BIN, Ports, Scenario, eventually, is_mounted
@@ -112,6 +113,19 @@ class Scripts(Scenario):
                         ":".join(keys), "-H", "x-amz-content-sha256: UNSIGNED-PAYLOAD",
                         f"http://127.0.0.1:{self.s3_port}/photos"], check=True, timeout=LONG_DEADLINE)
         self.assertEqual(os.listdir(self.mnt), ["photos"])
+
+    @unittest.skipUnless(os.geteuid() == 0, "only root can be another user")
+    def test_up_admits_no_other_user(self):
+        self.root.chmod(0o755)
+        self.up()
+        (self.mnt / "file").write_bytes(b"private")
+        (self.mnt / "file").chmod(0o600)
+        curl = ["curl", "-fsS", "--noproxy", "*", f"http://127.0.0.1:{self.gateway_port}/fs/file"]
+        self.assertEqual(subprocess.run(curl, capture_output=True, timeout=LONG_DEADLINE).stdout, b"private")
+        for command in (curl, [*curl, "-X", "DELETE"], ["rm", "-f", self.mnt / "file"], ["ls", self.root / ".mendfs"]):
+            done = subprocess.run(command, capture_output=True, text=True, user=65534, group=65534, extra_groups=[],
+                                  cwd="/", env={**os.environ, "LC_ALL": "C"}, timeout=LONG_DEADLINE)
+            self.assertRegex(done.stderr, "error: 40[13]|Permission denied", command)
 
     def test_up_starts_what_was_killed(self):
         self.up()

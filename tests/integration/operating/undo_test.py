@@ -343,9 +343,11 @@ class Users(WithTrash):
         self.start(mount_options=["allow_other"])
         self.system.directory.chmod(0o755)
         self.said("set", "--quota", "1G", self.mnt)
+        settings = self.told("set", self.mnt)
         for setting in ("--quota", "--quota-files", "--trash"):
-            self.assertIn("administrators", self.refused("set", setting, "off", self.mnt, who=as_user(ANN)))
-        self.assertIn("quota", self.said("set", self.mnt, who=as_user(ANN)))
+            self.assertRegex(self.refused("set", setting, "off", self.mnt, who=as_user(ANN)),
+                             "administrators|admits only root")
+        self.assertEqual(self.told("set", self.mnt), settings)
 
 
 class ReadOnly(WithTrash):

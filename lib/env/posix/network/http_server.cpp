@@ -344,7 +344,7 @@ Result<std::unique_ptr<Listener>> listen_http(PosixLoop& loop, Logger& log, cons
     return open_acceptors(acceptors, endpoint, open);
   });
   if (error) return listen_failure(error, acceptors.open.is_open() ? *access.open_address : address);
-  Admission admission(loop, log, access.tls, open);
+  Admission admission(loop, log, access.tls, endpoint, open);
   return std::unique_ptr<Listener>(
       std::make_unique<HttpListener>(loop, log, std::move(acceptors), std::move(admission), access.keeper, handler));
 }

@@ -94,7 +94,12 @@ Rights Admission::rights_of(const Socket& socket) const {
   error_code error;
   const auto own = socket.local_endpoint(error);
   const bool is_open = !error && !is_local(socket) && open_ && is_at(to_tcp(own), *open_);
-  if (!tls_) return is_open ? Rights::Public : Rights::All;
+  if (!tls_) {
+    if (is_open) return Rights::Public;
+    if (!is_on_loopback_) return Rights::All;
+    const std::optional<Person> person = person_behind(socket);
+    return person && Key(KeyLines()).is_for(*person) ? Rights::All : Rights::Status;
+  }
   if (const std::optional<Person> person = person_behind(socket)) {
     if (tls_->key().is_for(*person)) return Rights::All;
     return is_open ? Rights::PublicAndStatus : Rights::Status;

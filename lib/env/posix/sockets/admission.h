@@ -17,9 +17,15 @@ namespace mendfs {
 
 class Admission {
  public:
-  /// Without `tls` everybody is let in. Who comes by the address `open` gets what is public in any case.
-  Admission(PosixLoop& loop, Logger& log, std::shared_ptr<TlsContext> tls, std::optional<Tcp::endpoint> open)
-      : loop_(loop), log_(log), tls_(std::move(tls)), open_(std::move(open)) {}
+  /// Without `tls`, a server whose address `own` is on loopback gives all rights only to root and its own user. At any
+  /// other address it gives them to everybody. Who comes by the address `open` gets what is public in any case.
+  Admission(PosixLoop& loop, Logger& log, std::shared_ptr<TlsContext> tls, const Tcp::endpoint& own,
+            std::optional<Tcp::endpoint> open)
+      : loop_(loop),
+        log_(log),
+        tls_(std::move(tls)),
+        is_on_loopback_(own.address().is_loopback()),
+        open_(std::move(open)) {}
 
   struct Admitted {
     Wire wire;
@@ -40,6 +46,7 @@ class Admission {
   PosixLoop& loop_;
   Logger& log_;
   std::shared_ptr<TlsContext> tls_;
+  bool is_on_loopback_;
   std::optional<Tcp::endpoint> open_;
   std::list<FileDescriptor> newcomers_;  // the same sockets once more, the oldest first
   std::optional<Time> reported_;

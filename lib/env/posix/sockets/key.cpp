@@ -2,6 +2,9 @@
 
 #include <fmt/core.h>
 #include <grp.h>
+#include <linux/inet_diag.h>
+#include <linux/netlink.h>
+#include <linux/sock_diag.h>
 #include <netinet/tcp.h>
 #include <pwd.h>
 #include <sys/stat.h>
@@ -11,6 +14,8 @@
 #include <climits>
 #include <cstring>
 #include <fstream>
+
+#include "env/posix/system/file_descriptor.h"
 
 namespace mendfs {
 namespace {
@@ -52,8 +57,48 @@ std::string in_kernel_table(const Tcp::endpoint& endpoint) {
   return text + fmt::format(":{:04X}", endpoint.port());
 }
 
-/// Whose socket is connected from `peer` to `own`, among those of their family. It may have ended its sending. One that
-/// no process has open is nobody's: the table says inode 0, and may say user 0.
+/// The socket may have ended its sending. One that no process has open is nobody's: the kernel says inode 0, and may say
+/// user 0.
+bool has_owner(unsigned state, unsigned long inode) {
+  return inode != 0 && (state == TCP_ESTABLISHED || state == TCP_FIN_WAIT1 || state == TCP_FIN_WAIT2);
+}
+
+/// Looks up the socket that is connected from `peer` to `own` (sock_diag(7)). Unlike the tables in /proc, this takes
+/// constant time however many sockets there are. Returns nothing if the socket is not found or the kernel lacks tcp_diag.
+std::optional<inet_diag_msg> look_up_socket(const Tcp::endpoint& peer, const Tcp::endpoint& own) {
+  struct {
+    nlmsghdr head;
+    inet_diag_req_v2 body;
+  } question{};
+  question.head.nlmsg_len = sizeof question;
+  question.head.nlmsg_type = SOCK_DIAG_BY_FAMILY;
+  question.head.nlmsg_flags = NLM_F_REQUEST;
+  question.body.sdiag_family = peer.address().is_v4() ? AF_INET : AF_INET6;
+  question.body.sdiag_protocol = IPPROTO_TCP;
+  inet_diag_sockid& id = question.body.id;
+  id.idiag_sport = htons(peer.port());
+  id.idiag_dport = htons(own.port());
+  id.idiag_cookie[0] = id.idiag_cookie[1] = INET_DIAG_NOCOOKIE;
+  const auto put = [](const boost::asio::ip::address& address, void* target) {
+    const auto copy = [target](const auto& bytes) { std::memcpy(target, bytes.data(), bytes.size()); };
+    address.is_v4() ? copy(address.to_v4().to_bytes()) : copy(address.to_v6().to_bytes());
+  };
+  put(peer.address(), id.idiag_src);
+  put(own.address(), id.idiag_dst);
+
+  struct {
+    nlmsghdr head;
+    inet_diag_msg body;
+  } answer{};
+  const FileDescriptor kernel(::socket(AF_NETLINK, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, NETLINK_SOCK_DIAG));
+  if (!kernel.valid() || ::send(kernel.get(), &question, sizeof question, 0) < 0) return std::nullopt;
+  // The kernel has answered within send(). The attributes behind the body are cut off.
+  if (::recv(kernel.get(), &answer, sizeof answer, 0) != static_cast<ssize_t>(sizeof answer)) return std::nullopt;
+  if (answer.head.nlmsg_type != SOCK_DIAG_BY_FAMILY) return std::nullopt;
+  return answer.body;
+}
+
+/// Whose socket is connected from `peer` to `own`, among those of their family.
 std::optional<uid_t> user_in_table(const Tcp::endpoint& peer, const Tcp::endpoint& own) {
   const std::string ends = fmt::format(" {} {} ", in_kernel_table(peer), in_kernel_table(own));
   std::ifstream table(peer.address().is_v4() ? "/proc/net/tcp" : "/proc/net/tcp6");
@@ -64,7 +109,7 @@ std::optional<uid_t> user_in_table(const Tcp::endpoint& peer, const Tcp::endpoin
     uid_t user = 0;
     unsigned long inode = 0;
     if (std::sscanf(line.c_str() + at + ends.size(), "%x %*s %*s %*s %u %*s %lu", &state, &user, &inode) != 3) continue;
-    if (inode != 0 && (state == TCP_ESTABLISHED || state == TCP_FIN_WAIT1 || state == TCP_FIN_WAIT2)) return user;
+    if (has_owner(state, inode)) return user;
   }
   return std::nullopt;
 }
@@ -75,6 +120,10 @@ Tcp::endpoint as_mapped(const Tcp::endpoint& v4) {
 
 /// A socket of IPv6 can call an address of IPv4, as Java's do.
 std::optional<uid_t> user_at(const Tcp::endpoint& peer, const Tcp::endpoint& own) {
+  if (const std::optional<inet_diag_msg> found = look_up_socket(peer, own)) {
+    if (has_owner(found->idiag_state, found->idiag_inode)) return found->idiag_uid;
+    return std::nullopt;
+  }
   const std::optional<uid_t> user = user_in_table(peer, own);
   if (user || !peer.address().is_v4() || !own.address().is_v4()) return user;
   return user_in_table(as_mapped(peer), as_mapped(own));
