@@ -13,8 +13,10 @@ from http.client import HTTPConnection
 import cluster
 from cluster import BIN, OLD_STORES_PORTS, SKIPPED, Scenario, eventually
 from everything import KEPT, OLD_BYTES, Histories, Level18, plain_manifest_of
-from manifest import content_of
+from manifest import content_of, manifest_of
 from processes import DEADLINE, Server
+
+RELEASE_1_1_0 = KEPT / "6b854e5c.tar.xz"
 
 
 def differences(expected, actual):
@@ -48,6 +50,11 @@ def kept_of(archive):
     return json.loads(archive.with_name(archive.name.removesuffix(".tar.xz") + ".json").read_text())
 
 
+def file_kept_in(archive, name):
+    with tarfile.open(archive) as packed:
+        return packed.extractfile(f"files/{name}").read()
+
+
 def ask(gateway, method, path, keys=()):
     """The status and the body."""
     login = {"Authorization": "Basic " + base64.b64encode(":".join(keys).encode()).decode()} if keys else {}
@@ -79,7 +86,7 @@ class OldStores(Scenario):
         self.assertEqual(other.returncode, 0, said)
 
     def test_of_servers_that_were_stopped(self):
-        with self.meanwhile(self.newer_stopped):
+        with self.meanwhile(self.newer_stopped, self.newer_restored_from_an_export):
             self.open_all("stopped")
 
     def test_of_servers_that_were_killed(self):
@@ -92,18 +99,38 @@ class OldStores(Scenario):
     def newer_killed(self):
         self.open_all("killed", newer=True)
 
+    def newer_restored_from_an_export(self):
+        kept, system = self.unpack(RELEASE_1_1_0, "stopped")
+        system.metaserver.wipe()
+        checkpoints = system.metaserver.store / "checkpoints"
+        checkpoints.mkdir(parents=True)
+        (checkpoints / "metadata.export").write_bytes(file_kept_in(RELEASE_1_1_0, "metadata.export"))
+        (system.metaserver.store / "restore").write_text("metadata.export\n")
+        self.assert_restored(kept, system)
+
     def newer_restored_from_a_rescue_copy(self):
-        kept, system = self.unpack(KEPT / "59274b65.tar.xz", "killed")
+        kept, system = self.unpack(RELEASE_1_1_0, "killed")
         system.metaserver.wipe()
         system.restart_servers()
         subprocess.run([BIN / "mend", "checkpoint", "restore", "--from-dataservers", str(system.dataserver(0).port),
                         "--metaserver", str(system.metaserver.port)], check=True, timeout=DEADLINE)
+        self.assert_restored(kept, system)
+
+    def assert_restored(self, kept, system):
         mnt = self.start(system)
         self.await_sizes(system)
         for share in kept["level_18"]["shares"]:
             Level18(system, mnt).type(f"mend share resume {share['id']}")
         self.assert_as_kept(kept, system)
         self.change(mnt)
+
+    def test_a_stream_of_1_1_0_is_received(self):
+        mnt = self.cluster(options=["noatime"]).mnt
+        subprocess.run([BIN / "mend", "receive", mnt / "lab"], input=file_kept_in(RELEASE_1_1_0, "snapshot.stream"),
+                       check=True, timeout=DEADLINE)
+        sent = json.loads(file_kept_in(RELEASE_1_1_0, "snapshot.json"))
+        self.assertGreater(len(sent), 1)
+        self.assertEqual(differences(sent, manifest_of(mnt / "lab/.snap/s")), {})
 
     def test_a_checkpoint_of_then_is_restored(self):
         kept, system = self.unpack(KEPT / "d65722f.tar.xz", "stopped")
