@@ -18,7 +18,8 @@ class Lint(unittest.TestCase):
         self.root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())).resolve()
         (self.root / "scripts").mkdir()
         for name in ("scripts/lint", "scripts/lint_tools.py", "scripts/lint_coroutines.py", "scripts/lint_words.py",
-                     "scripts/format", "scripts/lib.sh", ".clang-format", ".clang-tidy", ".shellcheckrc"):
+                     "scripts/lint_links.py", "scripts/format", "scripts/lib.sh", ".clang-format", ".clang-tidy",
+                     ".shellcheckrc"):
             shutil.copy(ROOT / name, self.root / name)
         self.write(".clang-tidy-exempt", "lib/old.cpp\n")
         self.write("lib/old.cpp", DIVIDES_WRONGLY)
