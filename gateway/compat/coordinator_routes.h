@@ -1,5 +1,5 @@
-// A coordinator and its storage nodes, as clients of such systems expect them (docs/using/gateway.md, "Coordinator and
-// nodes"): files by their IDs, and one port for each dataserver.
+// A coordinator and its storage nodes, as clients of such systems expect them (docs/using/other-protocols.md): files by
+// their IDs, and one port for each dataserver.
 #pragma once
 
 #include <cstdint>

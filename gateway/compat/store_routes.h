@@ -1,5 +1,4 @@
-// A quorum store with keys and files in chunks, as clients of such systems expect it (docs/using/gateway.md, "Quorum
-// store").
+// A quorum store with keys and files in chunks, as clients of such systems expect it (docs/using/other-protocols.md).
 #pragma once
 
 #include <string>

@@ -1,5 +1,5 @@
-// The requests of a master and its chunk servers, as clients of such systems send them (docs/using/gateway.md, "Text
-// protocol"). Loop thread only.
+// The requests of a master and its chunk servers, as clients of such systems send them (docs/using/other-protocols.md).
+// Loop thread only.
 #pragma once
 
 #include <cstdint>
