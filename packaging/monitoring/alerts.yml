@@ -111,7 +111,7 @@ groups:
           description: "`mend status` says why."
 
       - alert: MendfsReadOnly
-        expr: max(mendfs_metaserver_is_leader) == 0
+        expr: max without (instance) (mendfs_metaserver_is_leader) == 0
         for: 5m
         labels: { severity: critical }
         annotations:

@@ -174,6 +174,24 @@ tests:
               summary: No dataserver has a current copy of the metadata
               description: "`mend status` says why."
 
+  # One Prometheus watches two filesystems, and only the lab's takes no changes.
+  - interval: 1m
+    input_series:
+      - series: 'mendfs_metaserver_is_leader{instance="h1:1111", filesystem="lab"}'
+        values: "0+0x6"
+      - series: 'mendfs_metaserver_is_leader{instance="b1:1111", filesystem="backup"}'
+        values: "1+0x6"
+      - series: 'mendfs_metaserver_is_leader{instance="b2:1111", filesystem="backup"}'
+        values: "0+0x6"
+    alert_rule_test:
+      - eval_time: 6m
+        alertname: MendfsReadOnly
+        exp_alerts:
+          - exp_labels: { severity: critical, filesystem: lab }
+            exp_annotations:
+              summary: No metaserver takes changes
+              description: "`mend status` says why."
+
   # The leader changes after two minutes, and one scrape finds none.
   - interval: 1m
     input_series:
