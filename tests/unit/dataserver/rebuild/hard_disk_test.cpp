@@ -17,12 +17,10 @@ struct LargeRebuild {
   LargeRebuild() {
     attach_rebuild(ring);
     REQUIRE(ring.become_ready());
-    use_newest_level();
     const std::string bytes(kBlocksInRun * kBlock, 'x');
     for (std::uint64_t run = 0; run < kRuns; ++run) REQUIRE(ring.write(10, 3 * run * kBlocksInRun, bytes).ok());
     wipe(ring, 1);
     ring.start(1, false);
-    use_newest_level();
     ring.process(0).disk().set_fault([this](sim::DiskOperation operation, const std::string& name) {
       if (operation == sim::DiskOperation::Read && name.ends_with(".segment")) ++reads;
       return std::optional<Error>();
@@ -30,16 +28,9 @@ struct LargeRebuild {
     ring.process(0).disk().set_latency(20ms, 20ms);
     REQUIRE(ring.world.run_until([&] { return ring.server(1).replica && fetched_runs() > 0; }));
   }
-  /// Segments then get tables of contents.
-  void use_newest_level() {
-    for (const char* name : {"client", "data0", "data1", "data2"})
-      ring.world.process(name).loop().levels().in_use = kLevel;
-  }
   std::uint64_t fetched_runs() { return ring.server(1).store->block_count(Range{0}) / kBlocksInRun; }
 
   std::uint64_t reads = 0;
-  ProgramLevels levels{.in_use = kLevel};
-  WithLevels with_levels{levels};
   Ring ring;
 };
 

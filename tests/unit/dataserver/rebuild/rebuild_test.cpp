@@ -308,7 +308,9 @@ TEST_CASE("a server killed without a reboot serves at once, with all others gone
 }
 
 TEST_CASE("an old copy of a store is complete for nothing, and is brought up to date", "[rebuild]") {
-  Ring ring;
+  // From format version 18 on, the store also waits until the leader has chosen another primary, and a Ring has no
+  // leader.
+  Ring ring(3, 1, kCopyCountDefault, 17);
   attach_rebuild(ring);
   REQUIRE(ring.become_ready());
   write_files(ring, 1, 6);

@@ -143,13 +143,15 @@ struct BlockRead {
 
 class Ring {
  public:
-  explicit Ring(std::uint32_t slot_count = 3, std::uint64_t seed = 1, std::uint32_t copy_count = kCopyCountDefault)
-      : world(seed), slot_count_(slot_count), copy_count_(copy_count) {
+  explicit Ring(std::uint32_t slot_count = 3, std::uint64_t seed = 1, std::uint32_t copy_count = kCopyCountDefault,
+                Level level = kLevel)
+      : world(seed), level_(level), slot_count_(slot_count), copy_count_(copy_count) {
     std::vector<Slot> servers;
     for (Slot slot = 0; slot < slot_count; ++slot) servers.push_back(slot);
     for (HolderList& list : first_lists(1, servers, copy_count, copy_count)) lists.update(std::move(list));
     programs_.resize(slot_count);
     client_ = &world.process("client");
+    client_->loop().levels().in_use = level;
     for (Slot slot = 0; slot < slot_count; ++slot) {
       start(slot);
       channels_.push_back(std::make_unique<Channel>(client_->loop(), client_->env().network, address_of(slot),
@@ -177,6 +179,7 @@ class Ring {
     options.complete_at_birth = complete_at_birth;
     options.attach = attach;
     process(slot).start([&](Env& env) {
+      use_level(level_);
       programs_[slot] = std::make_shared<DataProgram>(env, options);
       return programs_[slot];
     });
@@ -320,6 +323,8 @@ class Ring {
     return hello;
   }
 
+  Level level_;
+  const AtLevel at_level_{level_};  // for calls that begin outside the loop of a process
   std::uint32_t slot_count_;
   std::uint32_t copy_count_;
   std::uint64_t terms_ = 0;

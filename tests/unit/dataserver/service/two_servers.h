@@ -19,6 +19,7 @@ constexpr Slot kSlots = 2;
 
 class TwoServers {
  public:
+  const AtLevel level{kLevel};  // which the heartbeats tell
   sim::SimWorld world{1};
   Env& env = world.process("meta").env();
 

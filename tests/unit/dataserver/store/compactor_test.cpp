@@ -35,12 +35,10 @@ TEST_CASE("on a full disk deleting a fifth of what is there makes room again", "
 }
 
 TEST_CASE("on a full disk compaction does not move for ever what is larger than it counts", "[store]") {
-  const AtLevel with_truncates(18);
   StoreFixture fixture;
   fixture.store.reset();
   fixture.options.reserve_size = 128u << 10;
   fixture.open();
-  fixture.process.loop().levels().in_use = 18;
   constexpr InodeNumber kFiles = 2000;
   for (InodeNumber inode = 1; inode <= kFiles; ++inode) {
     // It counts as large as it is at level 17, which has no truncates.
@@ -188,7 +186,8 @@ TEST_CASE("a damaged segment is freed once nothing in it counts any more", "[sto
 }
 
 TEST_CASE("a damaged list of deletions is not thrown away with the dead records around it", "[store]") {
-  StoreFixture fixture;
+  const Level level = GENERATE(Level{17}, kLevel);
+  StoreFixture fixture(1, level);
   const Result<Position> end = fixture.store->add_cuts({8, CutList(), true});
   REQUIRE(end);
   const std::string segment = fixture.segments().front();
@@ -203,10 +202,11 @@ TEST_CASE("a damaged list of deletions is not thrown away with the dead records 
   CHECK(fixture.segments().front() == segment);
   CHECK(fixture.store->cuts(8)->deleted);
   // Without the index this store cannot know of it, but it knows that something is missing, and asks its neighbours.
+  // From format version 18 on, the segment's table of contents repeats the record.
   fixture.stop(false);
   fixture.process.kv().corrupt("index", ErrorCode::Corruption);
   fixture.open();
-  CHECK(fixture.store->recovery().records_lost);
+  CHECK((level < 18 ? fixture.store->recovery().records_lost : fixture.store->cuts(8)->deleted));
 }
 
 TEST_CASE("compaction moves data as damaged only if a later read of it fails too", "[store]") {

@@ -22,7 +22,6 @@ class StripeFixture : public StoreFixture {
     options.segment_size = 1U << 20;
     options.reserve_size = 4U << 20;
     open();
-    process.loop().levels().in_use = 18;
     for (std::uint32_t first = 0; first < kBlocks; first += kBlocksInRecord) write(first, kBlocksInRecord);
   }
 
@@ -89,7 +88,6 @@ class StripeFixture : public StoreFixture {
   }
 
  private:
-  const AtLevel with_stripes_{18};
   Striping step_;
   std::uint64_t writes_ = 0;
   std::string expected_ = std::string(std::size_t{kBlocks} * kBlockSizeDefault, '\0');

@@ -66,7 +66,8 @@ TEST_CASE("while little is written between syncs a segment has its size and zero
 }
 
 TEST_CASE("large writes get no zeros ahead, and a full segment keeps none", "[store]") {
-  StoreFixture fixture;
+  // From format version 18 on, a full segment also has a table of contents, which does not count as stored.
+  StoreFixture fixture(1, 17);
   for (std::uint64_t number = 0; number < 20; ++number) {
     fixture.append({.first = 300 * number, .count = 80, .version = {1, number + 1}});
     fixture.sync();

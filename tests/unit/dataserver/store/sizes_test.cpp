@@ -9,10 +9,9 @@ namespace mendfs::store::test {
 namespace {
 
 constexpr std::uint64_t kMebibyte = 1u << 20;
-constexpr std::uint64_t kRunHead = kPrefixSize + kRunMetaSize;
 
 std::uint64_t bytes_of_run(std::uint64_t block_count) {
-  return kRunHead + block_count * (kBlockSizeDefault + sizeof(Digest));
+  return kPrefixSize + pack(make_run({}).header).size() + block_count * (kBlockSizeDefault + sizeof(Digest));
 }
 
 /// With the sizes that a real store has on such a disk.

@@ -68,12 +68,10 @@ inline protocol::CutRecord deletion_of(InodeNumber inode, InodeNumber moved_to =
 
 class StoreFixture {
  public:
-  /// With a `level`, the test itself runs at the levels of the store's process.
-  explicit StoreFixture(std::uint64_t seed = 1, Level level = 0) : world(seed), process(world.process("dataserver")) {
-    if (level != 0) {
-      levels_.emplace(process.loop().levels());
-      use_level(level);
-    }
+  /// The test itself runs at the format version of the store's process.
+  explicit StoreFixture(std::uint64_t seed = 1, Level level = kLevel)
+      : world(seed), process(world.process("dataserver")) {
+    use_level(level);
     options.name = "dataserver 3 (./datastore3)";
     options.segment_size = 64u << 10;
     open();
@@ -168,7 +166,7 @@ class StoreFixture {
   std::unique_ptr<BlockStore> store;
 
  private:
-  std::optional<WithLevels> levels_;
+  WithLevels levels_{process.loop().levels()};
 };
 
 /// The bytes of a piece of data, joined.

@@ -109,12 +109,14 @@ void FakeCluster::replace_holder(Slot gone, std::optional<Slot> by) {
 
 void FakeCluster::start_server(Slot slot) {
   server(slot).start([this, slot](Env& env) -> sim::SimProcess::Program {
+    use_level(kLevel);
     return std::make_shared<FakeDataserver>(env, *this, stores[slot]);
   });
 }
 
 void FakeCluster::start_metaserver(std::uint32_t member) {
   metaserver(member).start([this, member](Env& env) -> sim::SimProcess::Program {
+    use_level(kLevel);
     return std::make_shared<FakeMetaserver>(env, *this, names, member);
   });
 }

@@ -200,6 +200,7 @@ class FakeCluster {
  public:
   explicit FakeCluster(std::uint32_t slot_count, std::uint64_t seed = 1);
 
+  const AtLevel level{kLevel};  // for calls that begin outside the loop of their mount
   sim::SimWorld world;
   FakeNamespace names;
   std::vector<FakeStore> stores;

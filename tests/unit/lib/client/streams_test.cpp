@@ -18,9 +18,6 @@ struct StripedMount : Mounted {
   explicit StripedMount(std::uint32_t stripe_blocks = 4 * kMiB / kBlock) : Mounted(4) {
     cluster.names.block_size = kBlock;
     cluster.names.stripe_blocks = stripe_blocks;
-    cluster.client().loop().levels().in_use = 18;
-    cluster.metaserver().loop().levels().in_use = 18;
-    for (Slot slot = 0; slot < 4; ++slot) cluster.server(slot).loop().levels().in_use = 18;
     file = create("a");
     cluster.world.run_for(1s);
   }
@@ -54,7 +51,6 @@ struct StripedMount : Mounted {
     return bytes == written;
   }
 
-  const AtLevel level{18};  // A call begins outside the loop of its mount.
   Opened file;
   std::vector<std::byte> written;
 };

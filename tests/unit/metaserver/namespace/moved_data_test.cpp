@@ -88,6 +88,8 @@ TEST_CASE_METHOD(MovedDataFixture, "dataservers are told where the bytes are bef
 }
 
 TEST_CASE_METHOD(MovedDataFixture, "a file is moved again, and then deleted where it is", "[namespace]") {
+  const Level level = GENERATE(Level{17}, kLevel);
+  begin_at(level);
   const InodeNumber inode = file_of(300);
   const RingNumber first = attributes(inode).layout.ring;
   const Attributes there = filled_copy_of(inode, set_anew(kRootInode));
@@ -97,11 +99,11 @@ TEST_CASE_METHOD(MovedDataFixture, "a file is moved again, and then deleted wher
   CHECK(attributes(inode).data() == back.inode);
   CHECK(attributes(inode).layout.ring == first);
   std::vector<PendingCuts> deletions = *names->deletions(0, 10);
-  REQUIRE(deletions.size() == 2);
+  // From format version 18 on, the second move also leaves a note of the file's first number.
+  REQUIRE(deletions.size() == (level < 18 ? 2 : 3));
   CHECK(deletions[1].record.inode == there.inode);
   CHECK(deletions[1].record.moved_to.number == back.inode);
-  REQUIRE(apply(ForgetInode{there.inode}).code == ErrorCode::Ok);
-  REQUIRE(apply(ForgetInode{back.inode}).code == ErrorCode::Ok);
+  for (const PendingCuts& told : deletions) REQUIRE(apply(ForgetInode{told.inode}).code == ErrorCode::Ok);
   expect_ok(remove_request(kRootInode, "f1", false));
   REQUIRE(apply(DeleteInode{inode}).code == ErrorCode::Ok);
   deletions = *names->deletions(0, 10);
@@ -123,8 +125,9 @@ TEST_CASE_METHOD(MovedDataFixture, "a file that is written or was changed while 
   REQUIRE(apply(RecoverSize{inode, 0, 0, 300}).code == ErrorCode::Ok);
   CHECK(move(inode, copy.inode, change) == ErrorCode::Stale);
   expect_ok(set_size(inode, 200));
+  const std::uint64_t truncated_at = names->applied_index();
   CHECK(move(inode, copy.inode) == ErrorCode::Stale);  // dataservers are to hear of the cut first
-  REQUIRE(apply(AcknowledgeCuts{inode, 1}).code == ErrorCode::Ok);
+  REQUIRE(apply(AcknowledgeCuts{inode, 1, truncated_at}).code == ErrorCode::Ok);
   CHECK(move(inode, copy.inode) == ErrorCode::InvalidArgument);
   const Attributes second = filled_copy_of(inode, copy.layout.ring);
   REQUIRE(move(inode, second.inode) == ErrorCode::Ok);

@@ -4,6 +4,7 @@
 
 #include <sys/stat.h>
 
+#include <algorithm>
 #include <catch2/catch.hpp>
 #include <memory>
 #include <optional>
@@ -29,9 +30,17 @@ constexpr std::int64_t kSecond = 1'000'000'000;
 
 class NamespaceFixture {
  public:
-  NamespaceFixture() {
+  NamespaceFixture() { begin_at(kLevel); }
+
+  /// Begins again with an empty filesystem of this format version.
+  void begin_at(Level level) {
+    levels_.in_use = std::max(level, kPromisedLevel);
+    names.reset();
+    kv.reset();
+    factory.wipe();
+    log.clear();
     reopen();
-    apply(StartEpoch{});
+    apply(BeginEpoch{.start = {1, 1}, .level = level, .is_log_whole = true});
     apply(cluster_of(5));
     apply(OpenSession{kSession, "test"});
     apply(OpenSession{kOtherSession, "other"});
@@ -202,6 +211,10 @@ class NamespaceFixture {
   std::uint64_t epoch = 1;
   std::uint64_t sequence = 0;
   bool commit_each = true;
+
+ private:
+  ProgramLevels levels_{.newest = newest_level()};
+  WithLevels with_levels_{levels_};
 };
 
 }  // namespace mendfs::metaserver

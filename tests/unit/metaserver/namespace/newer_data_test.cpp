@@ -29,8 +29,6 @@ TEST_CASE_METHOD(NamespaceFixture, "cuts and sizes that dataservers know better 
 }
 
 TEST_CASE_METHOD(NamespaceFixture, "the note of a restored top has its cuts", "[namespace]") {
-  REQUIRE(apply(RaiseLevel{18}).code == ErrorCode::Ok);
-  const AtLevel logged_at(18);
   const Attributes file = expect_ok(make_request(kRootInode, "a", S_IFREG | 0644));
   CutList cuts;
   cuts.add({5, 10});

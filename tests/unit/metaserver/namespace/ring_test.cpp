@@ -86,7 +86,6 @@ TEST_CASE_METHOD(NamespaceFixture, "of earlier epochs what the next one began be
 }
 
 TEST_CASE_METHOD(NamespaceFixture, "what a power cut took is not kept, however many starts follow", "[namespace]") {
-  REQUIRE(apply(RaiseLevel{18}).code == ErrorCode::Ok);
   const std::uint64_t lost = names->applied_index() + 1;
   names->skip(lost, true);
   names->skip(lost + 1, true);
@@ -163,6 +162,7 @@ TEST_CASE_METHOD(NamespaceFixture, "lost ranges remember the greatest inode of t
 
 TEST_CASE_METHOD(NamespaceFixture, "cuts tell whether they came after a loss, but not in a log of level 16",
                  "[namespace]") {
+  begin_at(16);
   const InodeNumber inode = file(kRootInode, "f");
   const auto next_cut = [&] {
     expect_ok(set_size(inode, 100));
@@ -187,7 +187,6 @@ TEST_CASE_METHOD(NamespaceFixture, "cuts tell whether they came after a loss, bu
 }
 
 TEST_CASE_METHOD(NamespaceFixture, "a late dataserver is no further restore", "[namespace]") {
-  const AtLevel logged_at(18);
   const std::uint64_t restored = ++epoch;
   apply(BeginEpoch{.start = {1, 2}, .level = 18});
   apply(AcceptLoss{.told = 100});

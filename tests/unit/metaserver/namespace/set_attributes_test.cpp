@@ -104,10 +104,13 @@ TEST_CASE_METHOD(NamespaceFixture, "only files are truncated, and only below the
 }
 
 TEST_CASE_METHOD(NamespaceFixture, "a shrink is a cut, growth is none", "[namespace]") {
+  const Level level = GENERATE(Level{17}, kLevel);
+  begin_at(level);
   const InodeNumber inode = file(kRootInode, "f");
   CHECK(cuts_of(expect_ok(set_size(inode, 1000))).empty());
   CHECK(attributes(inode).mtime == now);
-  CHECK(names->unacknowledged_cuts(0, 10)->empty());
+  // From format version 18 on, the dataservers are told of the new size all the same.
+  CHECK(names->unacknowledged_cuts(0, 10)->empty() == (level < 18));
   CHECK(cuts_of(expect_ok(set_size(inode, 100))) == Cuts{{1, 100}});
   CHECK(cuts_of(expect_ok(set_size(inode, 100))) == Cuts{{1, 100}});
   CHECK(cuts_of(expect_ok(set_size(inode, 40))) == Cuts{{2, 40}});
@@ -156,8 +159,6 @@ TEST_CASE_METHOD(NamespaceFixture, "who changes the size of a file that only he 
 }
 
 TEST_CASE_METHOD(NamespaceFixture, "a truncate cuts the writes that its mount has not reported", "[namespace]") {
-  REQUIRE(apply(RaiseLevel{18}).code == ErrorCode::Ok);
-  const AtLevel logged_at(18);
   const InodeNumber inode = file(kRootInode, "f");
   expect_ok(open_for_write(inode));
   SetAttributes truncate{set_size(inode, 100), true};
@@ -172,6 +173,7 @@ TEST_CASE_METHOD(NamespaceFixture, "acknowledged cuts leave the newest", "[names
     expect_ok(set_size(inode, 500));
     expect_ok(set_size(inode, size));
   }
+  const std::uint64_t truncated_at = names->applied_index();
   const Cuts all = {{2, 10}, {3, 20}, {4, 30}};
   REQUIRE(cuts_of(attributes(inode)) == all);
   CHECK(apply(AcknowledgeCuts{inode, 5}).code == ErrorCode::InvalidArgument);
@@ -180,7 +182,7 @@ TEST_CASE_METHOD(NamespaceFixture, "acknowledged cuts leave the newest", "[names
   CHECK(apply(AcknowledgeCuts{inode, 3}).code == ErrorCode::Ok);
   CHECK(cuts_of(attributes(inode)) == Cuts{{3, 20}, {4, 30}});
   CHECK(names->unacknowledged_cuts(0, 10)->size() == 1);
-  CHECK(apply(AcknowledgeCuts{inode, 4}).code == ErrorCode::Ok);
+  CHECK(apply(AcknowledgeCuts{inode, 4, truncated_at}).code == ErrorCode::Ok);
   CHECK(cuts_of(attributes(inode)) == Cuts{{4, 30}});
   CHECK(names->unacknowledged_cuts(0, 10)->empty());
   CHECK(apply(AcknowledgeCuts{999, 4}).code == ErrorCode::StaleHandle);
@@ -260,7 +262,7 @@ TEST_CASE_METHOD(NamespaceFixture, "a report gives a file the times that its mou
 
 TEST_CASE_METHOD(NamespaceFixture, "from level 18 on, a write changes times that a wrong clock gave", "[namespace]") {
   const Level level = GENERATE(Level{17}, Level{18});
-  REQUIRE(apply(RaiseLevel{level}).code == ErrorCode::Ok);
+  begin_at(level);
   protocol::ReportRequest report;
   report.inode = file(kRootInode, "f");
   const WallTime made = attributes(report.inode).mtime;

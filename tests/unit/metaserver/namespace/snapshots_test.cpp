@@ -165,7 +165,6 @@ TEST_CASE_METHOD(SnapshotsFixture, "a snapshot stays what a walk saw, whatever i
 }
 
 TEST_CASE_METHOD(SnapshotsFixture, "a directory counts as unchanged only if a full walk finds no change") {
-  REQUIRE(apply(RaiseLevel{18}).code == ErrorCode::Ok);
   std::mt19937 random(GENERATE(1u, 2u, 3u, 4u));
   // What was below each directory. Its own times are its parent's matter.
   std::map<SnapshotId, std::map<InodeNumber, Tree>> kept;
@@ -197,8 +196,6 @@ TEST_CASE_METHOD(SnapshotsFixture, "a directory counts as unchanged only if a fu
 }
 
 TEST_CASE_METHOD(SnapshotsFixture, "a deletion that has not seen the newest hold is refused") {
-  const AtLevel level(18);
-  REQUIRE(apply(RaiseLevel{18}).code == ErrorCode::Ok);
   const SnapshotId id = take(kRootInode, "monday");
   REQUIRE(apply(HoldSnapshot{id, {5, 9}}).code == ErrorCode::Ok);
   REQUIRE(apply(HoldSnapshot{id, {7, 1}}).code == ErrorCode::Ok);
@@ -265,7 +262,8 @@ TEST_CASE_METHOD(SnapshotsFixture, "nothing is saved for a read, a new name, or 
 
 TEST_CASE_METHOD(SnapshotsFixture, "from level 18 on, an open file has the time of the snapshot as its mtime") {
   const Level level = GENERATE(Level{17}, Level{18});
-  REQUIRE(apply(RaiseLevel{level}).code == ErrorCode::Ok);
+  begin_at(level);
+  count_all();
   const InodeNumber open = file_of(kRootInode, "open", 100);
   const InodeNumber closed = file_of(kRootInode, "closed", 100);
   expect_ok(open_for_write(open));

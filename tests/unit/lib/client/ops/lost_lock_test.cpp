@@ -90,9 +90,6 @@ TEST_CASE("a truncate under a lost lock cuts nothing", "[client]") {
 
 TEST_CASE("a truncate that loses its lock halfway leaves no zeros for queued bytes", "[client]") {
   Mounted mount(2);
-  mount.cluster.client().loop().levels().in_use = 18;
-  for (const Slot slot : {0U, 1U}) mount.cluster.server(slot).loop().levels().in_use = 18;
-  const AtLevel level(18);  // a call begins outside the loop of its mount
   const Opened file = create_locked(mount);
   mount.write(file.handle, 0, pattern(100, 1));
   REQUIRE(mount.cluster.run(mount.filesystem->fsync(file.handle, false)));
