@@ -13,16 +13,18 @@
 #include "base/text.h"
 #include "block/types.h"
 #include "cli/command_line.h"
+#include "cli/help.h"
 #include "cli/host_disks.h"
 #include "cli/known_metaservers.h"
 #include "cli/lab.h"
+#include "cli/quantities.h"
 #include "env/addresses.h"
 #include "env/posix/system/place.h"
 
 namespace mendfs::dataserver {
 namespace {
 
-constexpr int kScrubDaysMax = 365;
+constexpr std::uint64_t kScrubDaysMax = 365;
 /// A service may not listen on a lower port.
 constexpr std::uint16_t kServicePortMin = 1024;
 
@@ -102,24 +104,24 @@ void add_location(CLI::App& app, DataServerOptions& server) {
 
 /// Zero if `text` is no number of days that may pass between scrubs.
 std::chrono::days scrub_days_in(const std::string& text) {
-  int days = 0;
-  const auto [rest, error] = std::from_chars(text.data(), text.data() + text.size(), days);
-  const bool is_number = error == std::errc{} && rest == text.data() + text.size();
-  return std::chrono::days(is_number && days >= 1 && days <= kScrubDaysMax ? days : 0);
+  const Result<std::uint64_t> days = cli::parse_duration_in(text, std::chrono::days(1));
+  return std::chrono::days(days.ok() && *days <= kScrubDaysMax ? *days : 0);
 }
 
 std::string check_scrub_days(const std::string& text) {
   if (scrub_days_in(text).count() > 0) return {};
-  return fmt::format("give a whole number of days from 1 to {}", kScrubDaysMax);
+  return fmt::format("give a whole number of days from 1 to {}, such as 14, 14d or 2w", kScrubDaysMax);
 }
 
 void add_scrub(CLI::App& app, ScrubOptions& scrub) {
   app.add_option_function<std::string>(
          "--scrub-every", [&scrub](const std::string& text) { scrub.every = scrub_days_in(text); },
-         fmt::format("Read and verify all blocks again so many days after the last scrub has ended ({})",
-                     std::chrono::floor<std::chrono::days>(scrub.every).count()))
+         fmt::format(
+             "Time from the end of one scrub, which verifies all blocks, to the start of the next: 1 to 365 days, such "
+             "as 14d. A number without a unit counts days (default: {}; mend init and mend join set 14)",
+             std::chrono::floor<std::chrono::days>(scrub.every).count()))
       ->check(CLI::Validator(check_scrub_days, ""))
-      ->type_name("DAYS");
+      ->type_name("TIME");
 }
 
 struct DiskWords {
@@ -218,7 +220,11 @@ Result<void> share_settings(Options& options, const CLI::App& app) {
 std::optional<int> parse_options(int argc, const char* const* argv, Options& options) {
   DataServerOptions& server = options.process.server;
   std::string directory;
-  cli::CommandLine line("dataserver", "Keeps blocks of a mendfs filesystem, each with its checksum.");
+  cli::CommandLine line("dataserver",
+                        "Store the blocks of a mendfs filesystem on one disk. In an installed cluster, the service "
+                        "mendfs-dataserver@PORT runs this program for each disk.");
+  cli::add_examples(line.app(),
+                    {"dataserver --join h1:1111 --dir /disk/a 2222", "dataserver --dir /tmp/store0 0 2222 3333"});
   std::string first;
   line.app()
       .add_option("index", first,

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "cli/command_line.h"
+#include "cli/help.h"
 #include "cli/host_disks.h"
 #include "cli/known_metaservers.h"
 #include "env/addresses.h"
@@ -183,8 +184,12 @@ void add_access_options(CLI::App& app, Words& words, Options& options) {
 std::variant<Options, int> parse_options(int argc, const char* const* argv) {
   Options options;
   Words words;
-  cli::CommandLine line("gateway", "Serves the files of a mendfs filesystem over HTTP, to those who have no mount.");
+  cli::CommandLine line("gateway",
+                        "Serve a mendfs filesystem over HTTP, WebDAV and S3, with a dashboard. In an installed "
+                        "cluster, the service mendfs-gateway runs this program.");
   CLI::App& app = line.app();
+  cli::add_examples(app, {"gateway 5000 h1:1111",
+                          "gateway --listen 0.0.0.0 --s3 9000 --tls-cert cert.pem --tls-key key.pem 5000 h1:1111"});
   app.add_option("port", words.port, "Port to listen on")->required();
   cli::add_address_list(app, "metaserver", options.gateway.client.metaservers,
                         "Port, or host:port, of the metaserver; of a group any members, as in m0:1111,m1:1111")

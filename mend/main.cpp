@@ -26,7 +26,7 @@ Task<void> run(mend::Choice* choice, mend::Servers* servers, PosixLoop* loop, me
 }  // namespace
 
 int main(int argc, char** argv) {
-  cli::CommandLine line("mend", "Shows and changes how a mendfs filesystem is set up.");
+  cli::CommandLine line("mend", "Set up, monitor and administer a mendfs filesystem.");
   mend::Choice choice;
   mend::add_commands(line.app(), choice);
   if (std::optional<int> exit_code = line.parse(argc, argv)) return *exit_code;

@@ -5,8 +5,10 @@
 #include <charconv>
 
 #include "cli/command_line.h"
+#include "cli/help.h"
 #include "cli/known_metaservers.h"
 #include "cli/lab.h"
+#include "cli/option_values.h"
 #include "env/addresses.h"
 #include "metaserver/group/cluster_file.h"
 
@@ -47,8 +49,12 @@ std::string filesystem_of_host(const Address& self) {
 }  // namespace
 
 std::optional<int> parse_options(int argc, const char* const* argv, Options& options) {
-  cli::CommandLine line("metaserver",
-                        "Keeps the names of a mendfs filesystem: directories, attributes, who has what open.");
+  cli::CommandLine line(
+      "metaserver",
+      "Serve the metadata of a mendfs filesystem. That is the folders, the names and attributes of files, and the "
+      "locks. In an installed cluster, the service mendfs-metaserver runs this program.");
+  cli::add_examples(line.app(),
+                    {"metaserver --config /etc/mendfs/metaserver.conf", "metaserver --dir /srv/metastore h1:1111"});
   line.accept_config(read_cluster_file);
   line.app().add_option("--" + std::string(kFoundersName), options.founders)->group("");
   std::string self;
@@ -69,14 +75,18 @@ std::optional<int> parse_options(int argc, const char* const* argv, Options& opt
   line.app()
       .add_option_function<unsigned>(
           "--replace-after", [&](unsigned count) { options.plan.replace_after = std::chrono::seconds(count); },
-          "Re-replicate a dataserver's blocks after it has been down this many seconds (600)")
-      ->type_name("SECONDS");
+          "Rebuild a dataserver's blocks on the others after it has been down for this long, such as 30min. A number "
+          "without a unit counts seconds (default: 600)")
+      ->type_name("TIME")
+      ->transform(cli::duration_in(std::chrono::seconds(1)));
   line.app()
       .add_option("--checkpoint-minutes", options.checkpoint_minutes,
-                  "Make a checkpoint of the metadata so often (60); 0: only with \"mend checkpoint create\"")
-      ->type_name("N");
+                  "Interval between checkpoints of the metadata, such as 6h. A number without a unit counts minutes, "
+                  "and 0 turns automatic checkpoints off (default: 60)")
+      ->type_name("TIME")
+      ->transform(cli::duration_in(std::chrono::minutes(1)));
   line.app()
-      .add_option("--checkpoints-kept", options.checkpoints_kept, "Keep so many checkpoints (24)")
+      .add_option("--checkpoints-kept", options.checkpoints_kept, "Number of checkpoints to keep (default: 24)")
       ->type_name("N")
       ->check(CLI::Range(1, INT32_MAX));
   if (const std::optional<int> exit_code = line.parse(argc, argv)) return exit_code;

@@ -6,6 +6,8 @@
 #include <charconv>
 #include <utility>
 
+#include "cli/quantities.h"
+
 namespace mendfs::fuse {
 namespace {
 
@@ -47,14 +49,14 @@ bool contains(const std::array<std::string_view, N>& words, std::string_view wor
 }
 
 Result<void> set_timeout(std::string_view value, MountOptions& options) {
-  constexpr int kSecondsMax = 365 * 24 * 3600;
-  int seconds = 0;
-  auto [end, error] = std::from_chars(value.data(), value.data() + value.size(), seconds);
-  if (error != std::errc() || end != value.data() + value.size() || seconds < 0 || seconds > kSecondsMax) {
-    return Error{ErrorCode::InvalidArgument,
-                 fmt::format("-o timeout={}: must be whole seconds, 0 to wait for ever", value)};
+  constexpr std::uint64_t kSecondsMax = 365ULL * 24 * 3600;
+  const Result<std::uint64_t> seconds = cli::parse_duration_in(value, std::chrono::seconds(1));
+  if (!seconds.ok() || *seconds > kSecondsMax) {
+    return Error{
+        ErrorCode::InvalidArgument,
+        fmt::format("-o timeout={}: must be whole seconds, such as 30 or 5min, or 0 to wait for ever", value)};
   }
-  options.timeout = std::chrono::seconds(seconds);
+  options.timeout = std::chrono::seconds(*seconds);
   return {};
 }
 

@@ -18,7 +18,7 @@ constexpr double kByteSizeMax = 0x1p62;
 
 std::optional<double> bytes_in_unit(std::string unit) {
   for (char& letter : unit) letter = static_cast<char>(std::toupper(static_cast<unsigned char>(letter)));
-  if (unit.empty() || unit == "B") return 1;
+  if (unit.empty() || unit == "B" || unit == "BYTES") return 1;
   const std::size_t place = kSizeLetters.find(unit.front());
   const std::string rest = unit.substr(1);
   if (place == std::string_view::npos || !(rest.empty() || rest == "I" || rest == "IB" || rest == "B"))
@@ -36,7 +36,11 @@ Result<std::uint64_t> parse_byte_size(std::string_view text) {
   const std::optional<double> unit = bytes_in_unit(std::string(trimmed(words.substr(length))));
   if (error != std::errc{} || end != words.data() + length || !unit || number * *unit > kByteSizeMax)
     return Error{ErrorCode::InvalidArgument,
-                 fmt::format("'{}' is no size: write it like 512M, 1.5T, 2GiB or 500GB", as_one_line(text))};
+                 fmt::format("'{}' is not a size: write it like 512M, 1.5T, 2GiB or 500GB", as_one_line(text))};
+  // Rounding down would turn "0.5" into 0, which switches limits off.
+  if (*unit == 1 ? number != std::floor(number) : number > 0 && number * *unit < 1)
+    return Error{ErrorCode::InvalidArgument,
+                 fmt::format("'{}' is not a whole number of bytes: add a unit, as in 0.5G", as_one_line(text))};
   return static_cast<std::uint64_t>(number * *unit);
 }
 

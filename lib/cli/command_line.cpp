@@ -15,6 +15,8 @@
 
 #include "base/release.h"
 #include "base/text.h"
+#include "cli/help.h"
+#include "cli/option_values.h"
 #include "cli/settings_file.h"
 #include "env/addresses.h"
 
@@ -78,22 +80,26 @@ class ConfigReader : public CLI::ConfigTOML {
 
 CommandLine::CommandLine(std::string program, const std::string& description)
     : program_(std::move(program)), app_(description, program_) {
-  app_.set_version_flag("--version", program_ + " " + own_release().version, "Print the version and end");
-  app_.set_help_flag("-h,--help", "Print this help and end");
-  app_.set_config("--config", "", "Read options from this file: NAME = VALUE, a line each")->type_name("FILE");
+  app_.formatter_fn(
+      [](const CLI::App* app, const std::string& name, CLI::AppFormatMode) { return help_text(*app, name); });
+  app_.set_version_flag("--version", program_ + " " + own_release().version, "Print the version and exit");
+  app_.set_help_flag("-h,--help", "Print this help and exit");
+  app_.set_config("--config", "", "Read options from this file, one NAME = VALUE per line")->type_name("FILE");
   accept_config([](const std::string&) { return std::optional<Options>(); });
   app_.allow_config_extras(CLI::config_extras_mode::error);  // a misspelt option would be ignored
   app_.add_option_function<std::string>(
           "--log-level", [this](const std::string& name) { log_level_ = kLogLevels.at(name); },
-          "How much is logged: debug, info, warn or error (info)")
+          "How much is logged: debug, info, warn or error (default: info)")
       ->transform(CLI::IsMember({"debug", "info", "warn", "error"}, CLI::ignore_case))
       ->type_name("LEVEL");
-  app_.add_option("--log-file", log_file_, "Log to this file, at most 3 of 8 MiB, instead of standard error")
+  app_.add_option("--log-file", log_file_,
+                  "Log to this file instead of standard error. It is rotated, and at most 3 files of 8 MiB are kept")
       ->type_name("FILE");
   app_.add_option_function<std::string>(
           "--key", [this](const std::string& file) { key_file_ = std::filesystem::absolute(file).string(); },
-          "The filesystem's key, the same file on every host (/etc/mendfs/key, if it is there)")
+          "The cluster key, which is the same file on every host (default: /etc/mendfs/key, if it exists)")
       ->type_name("FILE");
+  for (CLI::Option* option : app_.get_options()) option->group(kCommonOptions);
 }
 
 void CommandLine::accept_config(std::function<Result<std::optional<Options>>(const std::string& text)> read) {
@@ -102,7 +108,11 @@ void CommandLine::accept_config(std::function<Result<std::optional<Options>>(con
 
 std::optional<int> CommandLine::parse(int argc, const char* const* argv) {
   try {
-    app_.parse(argc, argv);
+    read_counts_as_decimal(app_);
+    const std::vector<std::string> words = with_joined_values(app_, {argv, argv + argc});
+    std::vector<const char*> pointers;
+    for (const std::string& word : words) pointers.push_back(word.c_str());
+    app_.parse(static_cast<int>(pointers.size()), pointers.data());
     return std::nullopt;
   } catch (const CLI::Success& wanted) {
     return app_.exit(wanted);
@@ -149,7 +159,8 @@ int report(const std::string& program, const Error& error) {
 CLI::Option* add_listen(CLI::App& app, std::string& target) {
   return app
       .add_option("--listen", target,
-                  "Listen here instead of at the address that others use; 0.0.0.0: on all addresses of this machine")
+                  "Listen at this address instead of the one that other hosts call. 0.0.0.0 stands for all addresses "
+                  "of this machine")
       ->type_name("HOST[:PORT]");
 }
 

@@ -1,7 +1,10 @@
 #include "cli/known_metaservers.h"
 
+#include <strings.h>
+
 #include <algorithm>
 #include <fstream>
+#include <iterator>
 #include <sstream>
 
 #include "base/text.h"
@@ -9,7 +12,14 @@
 namespace mendfs::cli {
 namespace {
 
-constexpr std::string_view kFilesystemWord = "filesystem ";
+constexpr const char* kFilesystemWord = "filesystem";
+
+std::vector<std::string> words_of_line(std::string line) {
+  std::ranges::replace_if(
+      line, [](char sign) { return sign == ',' || sign == ';' || sign == '"' || sign == '\''; }, ' ');
+  std::istringstream words(line);
+  return {std::istream_iterator<std::string>(words), {}};
+}
 
 std::string content_of_file(const std::string& file) {
   std::ostringstream content;
@@ -36,10 +46,16 @@ void append_unknown(const std::string& file, const KnownMetaservers& known, cons
 KnownMetaservers KnownMetaservers::parse(std::string_view text) {
   KnownMetaservers known;
   for (const TextLine& line : content_lines(text)) {
-    if (line.text.starts_with(kFilesystemWord))
-      known.filesystem = trimmed(std::string_view(line.text).substr(kFilesystemWord.size()));
-    else if (const Result<Address> address = parse_address(line.text); address.ok())
-      known.add({*address});
+    const std::vector<std::string> words = words_of_line(line.text);
+    if (words.size() == 2 && ::strcasecmp(words.front().c_str(), kFilesystemWord) == 0) {
+      known.filesystem = words.back();
+      continue;
+    }
+    std::vector<Address> addresses;
+    for (const std::string& word : words)
+      if (const Result<Address> address = parse_address(word); address.ok()) addresses.push_back(*address);
+    // A number within a sentence is no port.
+    if (addresses.size() == words.size()) known.add(addresses);
   }
   return known;
 }
@@ -53,7 +69,7 @@ KnownMetaservers KnownMetaservers::read(const std::string& file) {
 std::string KnownMetaservers::text() const {
   std::string lines =
       "# The filesystem of this host, and where its metaservers are or have been: a mount that names one asks all.\n";
-  if (!filesystem.empty()) lines += std::string(kFilesystemWord) + filesystem + "\n";
+  if (!filesystem.empty()) lines += std::string(kFilesystemWord) + " " + filesystem + "\n";
   for (const Address& address : addresses) lines += to_string(address) + "\n";
   return lines;
 }

@@ -16,7 +16,7 @@ struct KnownMetaservers {
   std::string filesystem;  // its ID; empty: it is not made yet
   std::vector<Address> addresses;
 
-  /// Lines with neither the ID nor an address are skipped.
+  /// A line may have several addresses, separated by commas or spaces. Lines with anything else but the ID are skipped.
   static KnownMetaservers parse(std::string_view text);
   /// Nothing is known if the file cannot be read. What note_metaservers() has kept is known too.
   static KnownMetaservers read(const std::string& file = kMetaserversFile);

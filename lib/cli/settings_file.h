@@ -9,6 +9,8 @@
 namespace mendfs::cli {
 
 /// The settings for the options of `app`. Names may be in any case and have "_" for "-". A list may take several lines.
+/// A value with spaces needs no quotes. Lines for an option that can be repeated add up, and any other option that is
+/// set to two different values is refused.
 /// Throws CLI::ConfigError, as CLI11 wants it.
 std::vector<CLI::ConfigItem> read_settings(std::string_view file, const CLI::App& app);
 

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "answers/events.h"
+#include "cli/help.h"
 #include "mend/base/answer.h"
 
 namespace mendfs::mend {
@@ -41,12 +42,12 @@ Task<Outcome> run_choice(Choice* choice, Servers* servers) {
 }
 
 void add_clues(CLI::App& app, Choice& choice) {
-  CLI::Option* metaserver = cli::add_address_list(
-      app, "--metaserver", choice.clues.metaservers,
-      "Port, or host:port, of the metaserver to ask; of a group any members, as in m0:1111,m1:1111");
-  metaserver->multi_option_policy(CLI::MultiOptionPolicy::TakeLast);
-  app.add_option("--at", choice.clues.path, "Ask the metaserver of the mount that this file or folder lies in")
+  CLI::Option* metaserver = cli::add_address_list(app, "--metaserver", choice.clues.metaservers,
+                                                  "The metaserver to ask, or several members of the metaserver group");
+  metaserver->multi_option_policy(CLI::MultiOptionPolicy::TakeLast)->group(cli::kCommonOptions);
+  app.add_option("--at", choice.clues.path, "Use the filesystem of the mount that contains PATH")
       ->type_name("PATH")
+      ->group(cli::kCommonOptions)
       ->excludes(metaserver);
 }
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "mend/base/command.h"
+#include "mend/base/overview.h"
 
 namespace mendfs::mend {
 
@@ -44,33 +45,16 @@ void add_share(CLI::App& app, Choice& choice);
 inline void add_commands(CLI::App& app, Choice& choice) {
   app.require_subcommand(1);
   app.fallthrough();  // --log-level may stand at the end, too
-  app.footer(
-      "The filesystem is the one that --metaserver or --at name, else the variable MENDFS_METASERVER, else the mount\n"
-      "that the current folder lies in, else the one that this host has joined, else that at its port 1111.\n\n"
-      "Exit code: 0 done; 1 refused by a server, or not all is well, and the error says why;\n"
-      "2 no metaserver answers, or the command line is wrong.");
   add_clues(app, choice);
+  // --help lists the commands in this order.
   add_init(app, choice);
   add_join(app, choice);
   add_token(app, choice);
   add_host_commands(app, choice);
-  add_status(app, choice);
-  add_top(app, choice);
-  add_events(app, choice);
-  add_file_commands(app, choice);
-  add_damaged(app, choice);
-  add_declare_lost(app, choice);
-  add_scrub(app, choice);
-  add_census(app, choice);
-  add_locks(app, choice);
-  add_set(app, choice);
-  add_folder_commands(app, choice);
-  add_snapshot(app, choice);
-  add_mirror(app, choice);
-  add_send_and_receive(app, choice);
-  add_clone(app, choice);
-  add_simulate(app, choice);
-  CLI::App& server = *app.add_subcommand("server", "The dataservers of the filesystem");
+  CLI::App& server = *app.add_subcommand(
+      "server",
+      "List, add, drain or replace single dataservers. In an installed cluster, mend join adds and replaces disks, and "
+      "also sets up their services.");
   server.require_subcommand(1);
   add_server_list(server, choice);
   add_server_move(server, choice);
@@ -78,14 +62,31 @@ inline void add_commands(CLI::App& app, Choice& choice) {
   add_server_drain(server, choice);
   add_server_replace(server, choice);
   add_meta(app, choice);
-  add_checkpoint(app, choice);
   add_upgrade(app, choice);
-  add_user(app, choice);
-  add_share(app, choice);
-  CLI::App& key = *app.add_subcommand("key", "The key that all hosts of a filesystem share");
+  CLI::App& key = *app.add_subcommand("key", "Create or rotate the cluster key, which all hosts and clients share.");
   key.require_subcommand(1);
   add_key_new(key, choice);
   add_key_rotate(key, choice);
+  add_status(app, choice);
+  add_top(app, choice);
+  add_events(app, choice);
+  add_locks(app, choice);
+  add_simulate(app, choice);
+  add_set(app, choice);
+  add_folder_commands(app, choice);
+  add_clone(app, choice);
+  add_snapshot(app, choice);
+  add_mirror(app, choice);
+  add_send_and_receive(app, choice);
+  add_checkpoint(app, choice);
+  add_file_commands(app, choice);
+  add_damaged(app, choice);
+  add_scrub(app, choice);
+  add_census(app, choice);
+  add_declare_lost(app, choice);
+  add_user(app, choice);
+  add_share(app, choice);
+  add_overview(app);
 }
 
 }  // namespace mendfs::mend

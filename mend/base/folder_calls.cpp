@@ -145,7 +145,9 @@ CLI::Option* add_target(CLI::App& app, Target& target, const std::string& descri
     target.is_in_mount = !mount_around(path).empty();
     if (!target.is_in_mount) choice.path = &target.path;
   };
-  return app.add_option_function<std::string>("path", take, description + ", in a mount or as /path from the root")
+  return app
+      .add_option_function<std::string>("path", take,
+                                        description + ": a path in a mount, or /path from the root of the filesystem")
       ->type_name("PATH")
       ->check(refusal_of_local_path)
       ->required();

@@ -74,12 +74,14 @@ Task<Outcome> take_census(Servers* servers, CensusOptions options) {
 void add_census(CLI::App& group, Choice& choice) {
   auto options = std::make_shared<CensusOptions>();
   CLI::App& app = add_command(group, "census",
-                              "Has the dataservers forget deleted files, now, and puts data that no file has into the "
-                              "trash. That also happens by itself: after many deletions, after a restart, and daily.",
+                              "Run garbage collection now. The dataservers drop their records of deleted files, and "
+                              "data that belongs to no file is moved to lost+found in the trash. Garbage collection "
+                              "also runs automatically: after many deletions, after a restart, and daily.",
                               choice);
-  CLI::Option* status = app.add_flag("--status", options->only_status, "Start nothing: show the last one");
-  app.add_flag("--wait", options->wait, "Return when it has ended");
-  app.add_flag("--force", options->is_forced, "Also before a restore is accepted")->excludes(status);
+  CLI::Option* status = app.add_flag("--status", options->only_status, "Only show the result of the last run");
+  app.add_flag("--wait", options->wait, "Wait until it has finished");
+  app.add_flag("--force", options->is_forced, "Run even during the undo window of a metadata restore")
+      ->excludes(status);
   app.add_flag("--json", options->as_json, "Print JSON");
   app.callback(
       [options, &choice] { choice.run = [options](Servers& servers) { return take_census(&servers, *options); }; });

@@ -3,13 +3,13 @@
 
 #include <algorithm>
 #include <cstdio>
-#include <ctime>
 #include <memory>
 #include <optional>
 #include <utility>
 
 #include "answers/group.h"
 #include "answers/rescue.h"
+#include "cli/quantities.h"
 #include "mend/base/answer.h"
 #include "mend/base/commands.h"
 #include "mend/cluster/new_start.h"
@@ -92,14 +92,15 @@ struct RestoreOptions {
   std::string copy;
 };
 
-/// Reads a local time as mend prints it. Returns the last nanosecond of that second.
+/// Returns the last nanosecond of the second that `text` names, or nothing if `text` is empty.
 std::optional<std::int64_t> end_of_second(const std::string& text) {
-  std::tm parts{};
-  parts.tm_isdst = -1;
-  const char* rest = ::strptime(text.c_str(), "%Y-%m-%d %H:%M:%S", &parts);
-  const std::time_t seconds = rest != nullptr && *rest == 0 ? std::mktime(&parts) : -1;
-  if (seconds < 0 || seconds >= INT64_MAX / 1'000'000'000) return std::nullopt;
-  return seconds * 1'000'000'000 + 999'999'999;
+  const Result<std::int64_t> second = cli::parse_date_time(text);
+  return second.ok() ? std::optional(*second * 1'000'000'000 + 999'999'999) : std::nullopt;
+}
+
+std::string refusal_of_date(const std::string& text) {
+  const Result<std::int64_t> second = cli::parse_date_time(text);
+  return second.ok() ? "" : second.error().message;
 }
 
 Task<Result<void>> rescue(Servers* servers, RestoreOptions options) {
@@ -134,37 +135,41 @@ Task<Outcome> restore_as_asked(Servers* servers, RestoreOptions options) {
 }  // namespace
 
 void add_checkpoint(CLI::App& app, Choice& choice) {
-  CLI::App& group = *app.add_subcommand("checkpoint", "Copies of the metadata, to go back to");
+  CLI::App& group = *app.add_subcommand("checkpoint",
+                                        "Back up and restore the metadata. A checkpoint contains names, permissions "
+                                        "and the locations of files, but not their contents.");
   group.require_subcommand(1);
-  add_command(group, "create", "Copies the metadata as it is now, and prints the name of the copy.", choice)
+  add_command(group, "create", "Create a checkpoint of the metadata now, and print its name.", choice)
       .callback([&choice] { choice.run = [](Servers& servers) { return create(&servers); }; });
   add_command(group, "list",
-              "Shows all checkpoints, the oldest first. Their names are their times (UTC). In a group, each lies on "
-              "one metaserver, which is named.",
+              "List the checkpoints, oldest first. Each is named after its time in UTC. In a metaserver group, the "
+              "list also shows which metaserver stores it.",
               choice)
       .callback([&choice] { choice.run = [](Servers& servers) { return list(&servers); }; });
   auto options = std::make_shared<RestoreOptions>();
-  CLI::App& back =
-      add_command(group, "restore",
-                  "Restarts the metaserver from a checkpoint. All later changes of names are lost, but a "
-                  "checkpoint of them is made first: its name is printed, and restoring it is the way back. Prints "
-                  "the paths of files whose data is gone, since they were deleted later.",
-                  choice);
+  CLI::App& back = add_command(
+      group, "restore",
+      "Restore the metadata from a checkpoint or a backup. All later metadata operations, such as creating, renaming "
+      "and deleting files, are undone. The current metadata is first saved as a checkpoint, whose name is printed: "
+      "restore that one to undo the restore. The command lists the files whose data is gone because they were deleted "
+      "after the checkpoint. Give either NAME or --from-dataservers.",
+      choice);
   CLI::App& source = *back.add_option_group("What to restore")->require_option(1);
-  source.add_option(
-      "name", options->name,
-      "As \"mend checkpoint list\" shows it, or that of an export in the metaserver's folder \"checkpoints\"");
-  CLI::Option* from =
-      cli::add_address_list(source, "--from-dataservers", options->dataservers,
-                            "In place of a name, if all metaservers have lost their disks: a blank one takes the "
-                            "newest rescue copy. Name one dataserver, which knows the others");
-  back.add_option("--until", options->until,
-                  "Leave out the changes after this local time, as in \"2026-01-31 12:00:00\"")
-      ->type_name("TIME")
+  source.add_option("name", options->name,
+                    "A checkpoint from \"mend checkpoint list\", or an export in the folder \"checkpoints\" of the "
+                    "metaserver's directory");
+  CLI::Option* from = cli::add_address_list(
+      source, "--from-dataservers", options->dataservers,
+      "Use this if all metaservers have lost their disks: an empty metaserver loads the newest automatic metadata "
+      "backup from the data disks. One dataserver is enough, since it knows the others");
+  back.add_option(
+          "--until", options->until,
+          "Leave out the changes after this time, such as \"2027-01-31 12:00:00\" (local time) or 2027-01-31T11:00Z")
+      ->type_name("DATE")
       ->needs(from)
-      ->check([](const std::string& text) { return end_of_second(text) ? "" : "write it as \"2026-01-31 12:00:00\""; });
+      ->check(refusal_of_date);
   back.add_option("--copy", options->copy,
-                  "Take this rescue copy, not the newest. A name that none has, such as \"list\", shows all")
+                  "Use this automatic metadata backup instead of the newest. --copy list shows all of them")
       ->type_name("NAME")
       ->needs(from);
   back.callback([options, &choice] {

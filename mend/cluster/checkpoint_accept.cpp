@@ -88,13 +88,13 @@ Task<Outcome> accept_restore(Servers* servers, AcceptOptions options) {
 
 void add_checkpoint_accept(CLI::App& group, Choice& choice) {
   auto options = std::make_shared<AcceptOptions>();
-  CLI::App& app = add_command(
-      group, "accept",
-      "Gives up the way back from the last restore before its time is over, and frees the "
-      "space that it holds. First says what can no longer come back. Then it asks; without a terminal it needs --yes.",
-      choice);
-  app.add_flag("--dry-run", options->is_dry, "Only say what can no longer come back");
-  app.add_flag("--yes", options->is_sure, "Do not ask");
+  CLI::App& app = add_command(group, "accept",
+                              "Make the last metadata restore final. This closes the undo window early and frees the "
+                              "space that it holds. The command first shows what can then no longer be recovered, and "
+                              "asks for confirmation. Without a terminal it needs --yes.",
+                              choice);
+  app.add_flag("--dry-run", options->is_dry, "Only show what could no longer be recovered");
+  app.add_flag("--yes", options->is_sure, "Do not ask for confirmation");
   app.callback(
       [options, &choice] { choice.run = [options](Servers& servers) { return accept_restore(&servers, *options); }; });
 }

@@ -100,22 +100,25 @@ Outcome verify_export(const ExportOptions& options) {
 void add_checkpoint_file(CLI::App& group, Choice& choice) {
   auto options = std::make_shared<ExportOptions>();
   CLI::App& write = add_command(group, "export",
-                                "Writes the metadata as of this moment into one file with a checksum. A new metaserver "
-                                "can start from it. It holds the users' secrets, so only its owner can read it.",
+                                "Write the current metadata to a file. A new metaserver can be started from that file. "
+                                "It contains the secrets of the gateway users, so only its owner may read it.",
                                 choice);
-  write.add_option("file", options->file, "On this machine. An older one is replaced once the new one is whole")
+  write
+      .add_option("file", options->file,
+                  "A file on this machine. An existing file is replaced only when the new one is complete")
       ->required()
       ->type_name("FILE");
   write.add_flag("--json", options->as_json, "Print JSON");
   write.callback(
       [options, &choice] { choice.run = [options](Servers& servers) { return export_metadata(&servers, *options); }; });
-  CLI::App& test = add_command(group, "verify",
-                               "Reads all of an exported file, and says whether it is whole and undamaged. It changes "
-                               "nothing, and asks no server.",
-                               choice);
-  test.add_option("file", options->file, "As \"mend checkpoint export\" has written it")->required()->type_name("FILE");
+  CLI::App& test = add_command(
+      group, "verify",
+      "Check that an exported file is complete and undamaged. This changes nothing and needs no server.", choice);
+  test.add_option("file", options->file, "A file written by \"mend checkpoint export\"")->required()->type_name("FILE");
   test.add_flag("--json", options->as_json, "Print JSON");
-  test.footer("Exit code: 0 it is good; 1 it is damaged, cut off, no export, of a newer version, or cannot be read.");
+  test.footer(
+      "Exit code: 0 the file is good; 1 it is damaged, incomplete, unreadable, not an export, or from a newer "
+      "version.");
   test.callback([options, &choice] { choice.run_alone = [options] { return verify_export(*options); }; });
 }
 

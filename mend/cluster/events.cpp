@@ -190,12 +190,12 @@ void add_events(CLI::App& group, Choice& choice) {
   auto options = std::make_shared<EventOptions>();
   CLI::App& app = add_command(
       group, "events",
-      "Shows what the dataservers have found damaged, the newest 1000 events of each: when, by "
-      "whom, which blocks, and where the good copy came from. Also when files left the trash "
-      "early, when a census found orphans, each use of a token, and mounts that were restarted or have vanished.",
+      "Show recent damage, repairs and other events. For each damaged block you see when and how it was found, and "
+      "where the good copy came from (the newest 1000 events of each dataserver). The list also shows early purges of "
+      "the trash, orphaned data, uses of tokens, and mounts that restarted or vanished.",
       choice);
-  app.add_flag("--follow,-f", options->follow, "Go on, and show new events as they come");
-  app.add_flag("--json", options->as_json, "Print a line of JSON for each");
+  app.add_flag("--follow,-f", options->follow, "Keep running, and show new events as they occur");
+  app.add_flag("--json", options->as_json, "Print one line of JSON per event");
   app.callback([options, &choice] {
     choice.run = [options](Servers& servers) {
       return options->follow ? follow(&servers, *options) : show_events(&servers, *options);

@@ -59,8 +59,10 @@ Result<void> make_key_file(const std::filesystem::path& path) {
 
 void add_key_new(CLI::App& group, Choice& choice) {
   auto path = std::make_shared<std::string>();
-  CLI::App& app = *group.add_subcommand("new", "Makes the first key: mend key new /etc/mendfs/key");
-  app.add_option("file", *path, "Made with its folder, and never overwritten. Without a file, the key is printed");
+  CLI::App& app = *group.add_subcommand(
+      "new", "Create a cluster key for servers started by hand. In an installed cluster, mend init does that.");
+  app.add_option("file", *path,
+                 "The file to create, with its folder. It is never overwritten. Without FILE, the key is printed");
   app.callback([path, &choice] {
     choice.run_alone = [path] {
       const Result<void> made = path->empty() ? write_new_key(stdout) : make_key_file(*path);

@@ -37,7 +37,7 @@ void add_change(CLI::App& group, Choice& choice, const std::string& name, const 
                 const Change& what) {
   auto change = std::make_shared<Change>(what);
   CLI::App& app = add_command(group, name, description, choice);
-  cli::add_address(app, "address", change->address, "The metaserver, as the others call it")->required();
+  cli::add_address(app, "address", change->address, "The metaserver, as HOST:PORT")->required();
   app.callback(
       [change, &choice] { choice.run = [change](Servers& servers) { return change_group(&servers, *change); }; });
 }
@@ -45,20 +45,22 @@ void add_change(CLI::App& group, Choice& choice, const std::string& name, const 
 }  // namespace
 
 void add_meta(CLI::App& app, Choice& choice) {
-  CLI::App& group = *app.add_subcommand("meta", "The metaservers of the filesystem");
+  CLI::App& group = *app.add_subcommand("meta", "Show or change the metaserver group.");
   group.require_subcommand(1);
   auto as_json = std::make_shared<bool>(false);
-  CLI::App& status = add_command(group, "status",
-                                 "Shows which metaserver leads, or why none does, and how far the others are.", choice);
+  CLI::App& status = add_command(
+      group, "status", "Show the leader and the state of each metaserver. If there is no leader, the command says why.",
+      choice);
   status.add_flag("--json", *as_json, "Print JSON");
   status.callback(
       [as_json, &choice] { choice.run = [as_json](Servers& servers) { return show_group(&servers, *as_json); }; });
   add_change(group, choice, "add",
-             "Makes a metaserver a member of the group. Start it with --join in an empty directory first.",
+             "Add a metaserver to the group. Start it with --join and an empty directory first. In an installed "
+             "cluster, mend join does both.",
              {.method = "meta.add", .done = "is a member, and votes once it has caught up", .address = {}});
-  add_change(group, choice, "remove", "Ends the membership of a metaserver.",
+  add_change(group, choice, "remove", "Remove a metaserver from the group.",
              {.method = "meta.remove", .done = "is no member any more", .address = {}});
-  add_change(group, choice, "transfer", "Lets another metaserver lead.",
+  add_change(group, choice, "transfer", "Make another metaserver the leader.",
              {.method = "meta.transfer", .done = "leads", .address = {}});
   add_meta_recover(group, choice);
 }

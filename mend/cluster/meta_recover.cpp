@@ -80,11 +80,13 @@ void add_meta_recover(CLI::App& group, Choice& choice) {
   auto options = std::make_shared<RecoverOptions>();
   CLI::App& app =
       add_command(group, "recover",
-                  "For a group that has lost most of its directories for good: makes one metaserver the only member of "
-                  "a new group, with all that its log has. Without --yes it only says what may be lost.",
+                  "Continue with one metaserver after losing the majority. Use this only if most metaservers have lost "
+                  "their directories permanently. The metaserver becomes the only member of a new group, with the "
+                  "metadata that it has. Without --yes, the command only shows what may be lost.",
                   choice);
-  cli::add_address(app, "address", options->address, "The metaserver to go on with")->required();
-  app.add_flag("--yes", options->is_meant, "Do it. The dataservers refuse the old group for ever");
+  cli::add_address(app, "address", options->address, "The surviving metaserver, as HOST:PORT")->required();
+  app.add_flag("--yes", options->is_meant,
+               "Really recover. The dataservers then reject the old metaserver group permanently");
   app.callback([options, &choice] {
     choice.clues.metaservers = {options->address};
     choice.run = [options](Servers& servers) { return recover(&servers, *options); };

@@ -134,13 +134,15 @@ Task<Outcome> scrub(Servers* servers, ScrubOptions options) {
 
 void add_scrub(CLI::App& group, Choice& choice) {
   auto options = std::make_shared<ScrubOptions>();
-  CLI::App& app = add_command(group, "scrub",
-                              "Has all dataservers read and verify all that they have, now, and mend what is damaged. "
-                              "They do so by themselves as often as their --scrub-every says.",
-                              choice);
-  app.add_flag("--status", options->only_status, "Start nothing: show how far they are");
+  CLI::App& app = add_command(
+      group, "scrub",
+      "Verify and repair all stored data now. Each dataserver reads all of its blocks and repairs damaged ones from "
+      "other copies. Scrubs also run automatically, as often as the dataservers' setting scrub-every says.",
+      choice);
+  app.add_flag("--status", options->only_status, "Only show the progress");
   app.add_flag("--wait", options->wait,
-               "Return when all have ended. Without --status, a scrub that was under way is followed by a whole one");
+               "Wait until all dataservers have finished. If a scrub is already running, also wait for a complete new "
+               "one, unless --status is given");
   app.add_flag("--json", options->as_json, "Print JSON");
   app.callback([options, &choice] { choice.run = [options](Servers& servers) { return scrub(&servers, *options); }; });
 }

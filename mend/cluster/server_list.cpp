@@ -27,10 +27,7 @@ Task<Outcome> list_servers(Servers* servers, bool as_json) {
 
 void add_server_list(CLI::App& group, Choice& choice) {
   auto as_json = std::make_shared<bool>(false);
-  CLI::App& app = add_command(
-      group, "list",
-      "Prints a line for each dataserver: its ID, its address, its state and, if there are several hosts, its host.",
-      choice);
+  CLI::App& app = add_command(group, "list", "List the dataservers with ID, address, state and host.", choice);
   app.add_flag("--json", *as_json, "Print JSON");
   app.callback(
       [as_json, &choice] { choice.run = [as_json](Servers& servers) { return list_servers(&servers, *as_json); }; });

@@ -24,11 +24,9 @@ Task<Outcome> move_server(Servers* servers, Move move) {
 
 void add_server_move(CLI::App& group, Choice& choice) {
   auto move = std::make_shared<Move>();
-  CLI::App& app =
-      add_command(group, "move",
-                  "Tells all servers and mounts where a dataserver is that has another address than before.", choice);
+  CLI::App& app = add_command(group, "move", "Announce a dataserver's new address to all servers and mounts.", choice);
   app.add_option("server", move->slot, "The dataserver's ID, as in `mend server list`")->required()->type_name("ID");
-  cli::add_address(app, "address", move->address, "Where it is")->required();
+  cli::add_address(app, "address", move->address, "Its new address, as HOST:PORT")->required();
   app.callback([move, &choice] { choice.run = [move](Servers& servers) { return move_server(&servers, *move); }; });
 }
 

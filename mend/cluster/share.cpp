@@ -134,27 +134,35 @@ Task<Outcome> change_shares(Servers* servers, ShareOptions options, std::string 
 
 void add_share(CLI::App& app, Choice& choice) {
   auto options = std::make_shared<ShareOptions>();
-  CLI::App& group =
-      add_command(app, "share", "Prints a link with which anybody can read a file or a folder at a gateway.", choice);
+  CLI::App& group = add_command(
+      app, "share",
+      "Create a download link for a file or folder. Anybody who has the link can read it through a gateway.", choice);
   group.require_subcommand(0, 1);
-  CLI::Option* path = add_path(group, "path", options->path, "In a mount, or as /folder from the root", choice);
-  group.add_option("--for", options->time, "How long, as in 24h, or forever (default: 7d; with --public, forever)")
+  CLI::Option* path =
+      add_path(group, "path", options->path,
+               "The file or folder: a path in a mount, or /path from the root of the filesystem", choice);
+  group
+      .add_option("--for", options->time,
+                  "How long the link is valid, such as 24h, or forever (default: 7d; with --public, forever)")
       ->type_name("TIME")
       ->needs(path);
-  group.add_flag("--public", options->is_public, "No link: S3 serves this bucket, or this part of one, without a key")
+  group
+      .add_flag("--public", options->is_public,
+                "Instead of creating a link, let anybody read this bucket, or this folder of a bucket, through S3")
       ->needs(path);
-  group.add_option("--user", options->user, "With whose rights it is read (default: its owner's)")
+  group.add_option("--user", options->user, "The gateway user whose permissions apply (default: those of the owner)")
       ->type_name("NAME")
       ->needs(path);
   group.add_flag("--json", options->as_json, "Print JSON");
   const auto command = [&](const std::string& verb, const std::string& description) {
     CLI::App& one = add_command(group, verb, description, choice);
-    if (verb != "list") one.add_option("id", options->ids, "As in the list, or the whole link")->required();
+    if (verb != "list")
+      one.add_option("id", options->ids, "The ID from \"mend share list\", or the whole link")->required();
     one.add_flag("--json", options->as_json, "Print JSON");
   };
-  command("list", "Prints a line for each share: ID, kind, state, end and path.");
-  command("revoke", "Ends shares at once. The files stay.");
-  command("resume", "Lets shares hold again that a restore has paused.");
+  command("list", "List the shares with ID, kind, state, expiry and path.");
+  command("revoke", "Revoke shares immediately. The files are not affected.");
+  command("resume", "Reactivate shares that a metadata restore has paused.");
   group.callback([options, &group, &choice] {
     const std::string verb = group.get_subcommands().empty() ? "" : group.get_subcommands().front()->get_name();
     // An empty path would stand for the root.

@@ -79,15 +79,14 @@ Task<Outcome> show_status(Servers* servers, bool as_json) {
 void add_status(CLI::App& group, Choice& choice) {
   auto as_json = std::make_shared<bool>(false);
   CLI::App& app = add_command(group, "status",
-                              "Says in its first line whether all is well, then what to do. Shows each metaserver, and "
-                              "the dataservers by host (up, rebuilding with blocks left, rate and time left, down), "
-                              "their disks, blocks mended, writes that wait and on whom, mounts.",
+                              "Show the cluster's health status, and what to do. The first line says whether all is "
+                              "well. Warnings and advice follow, then the metaservers, the dataservers of each host "
+                              "with their disks and rebuild progress, waiting writes, and the mounts.",
                               choice);
   app.add_flag("--json", *as_json, "Print JSON");
   app.footer(
-      "Exit code: 0 all is well; 1 degraded (files cannot be read, a disk is full, copies lack or share a host,\n"
-      "a server is down); "
-      "2 down (no metaserver answers), or the metaserver is of an older version.");
+      "Exit code: 0 all is well; 1 something needs attention, such as an unreadable file, a full disk, missing copies "
+      "or a server that is down; 2 no metaserver answers, or it runs an older version.");
   app.callback(
       [as_json, &choice] { choice.run = [as_json](Servers& servers) { return show_status(&servers, *as_json); }; });
 }

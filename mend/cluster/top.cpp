@@ -65,15 +65,17 @@ Task<Outcome> keep_showing_load(Servers* servers) {
 
 void add_top(CLI::App& group, Choice& choice) {
   auto options = std::make_shared<TopOptions>();
-  CLI::App& app = add_command(group, "top",
-                              "Shows who causes the load: reads, writes, calls and waits of each mount, user and "
-                              "dataserver. It renews itself every 2 s, until Ctrl-C.",
-                              choice);
+  CLI::App& app =
+      add_command(group, "top",
+                  "Show which mounts and users cause the load. It lists the reads, writes, calls and waiting times of "
+                  "each mount, user and dataserver, and refreshes every 2 s until you press Ctrl-C.",
+                  choice);
   app.add_flag("--once", options->once, "Print one sample");
   app.add_flag("--json", options->as_json, "Print one sample as JSON, with totals");
   app.footer(
-      "WAIT is the mean time of a call. WAITING counts the calls that have stood still for a second or more.\n"
-      "Exit code of one sample: 0 all answer; 1 a dataserver or a mount does not; 2 no metaserver does.");
+      "WAIT is the mean duration of a call. WAITING counts the calls that have been stalled for a second or "
+      "more.\n\nExit code with --once or --json: 0 all answered; 1 a dataserver or a mount did not; 2 no metaserver "
+      "did.");
   app.callback([options, &choice] {
     choice.run = [options](Servers& servers) {
       if (options->once || options->as_json) return show_one_sample(&servers, options->as_json);

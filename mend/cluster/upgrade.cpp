@@ -177,28 +177,28 @@ std::string describe_upgrade_briefly(const answers::UpgradeStatus& upgrade) {
 
 void add_upgrade(CLI::App& app, Choice& choice) {
   auto options = std::make_shared<UpgradeOptions>();
-  CLI::App& group = *app.add_subcommand("upgrade", "A new version, host by host, while the files are in use");
+  CLI::App& group = *app.add_subcommand("upgrade", "Upgrade host by host while the files stay in use.");
   group.require_subcommand(1);
-  CLI::App& status = add_command(
-      group, "status", "Shows who runs which version, and says whether the next host may be restarted.", choice);
+  CLI::App& status =
+      add_command(group, "status", "Show the versions in use, and whether the next host may restart.", choice);
   status.add_flag("--json", options->as_json, "Print JSON");
   status.footer("Exit code: 0 the next host may be restarted; 1 not yet; 2 no metaserver answers.");
   status.callback(
       [options, &choice] { choice.run = [options](Servers& servers) { return show_upgrade(&servers, *options); }; });
   CLI::App& mounts = *group.add_subcommand(
-      "mounts",
-      "Has the mounts of this host go on with the installed version. Programs keep their open files and locks.");
-  mounts.add_option("mountpoint", options->mountpoints, "Only these; default: all");
-  mounts.add_flag("--json", options->as_json, "Print a line of JSON for each");
-  mounts.footer("Exit code: 0 all run the installed version; 1 some go on as they were.");
+      "mounts", "Switch this machine's mounts to the installed version. Programs keep their open files and locks.");
+  mounts.add_option("mountpoint", options->mountpoints, "The mounts to switch (default: all)");
+  mounts.add_flag("--json", options->as_json, "Print one line of JSON per mount");
+  mounts.footer("Exit code: 0 all mounts run the installed version; 1 some still run their previous version.");
   mounts.callback([options, &choice] { choice.run_alone = [options] { return upgrade_mounts(*options); }; });
 
-  CLI::App& finish = add_command(group, "finish",
-                                 "Lets all programs use the formats of the new version. No host can go back "
-                                 "afterwards. It refuses, and names them, while servers or mounts run the old one.",
-                                 choice);
+  CLI::App& finish =
+      add_command(group, "finish",
+                  "Switch the cluster to the new format version. A downgrade is impossible afterwards. While servers "
+                  "or mounts still run the old version, the command refuses and lists them.",
+                  choice);
   finish.add_flag("--force", options->is_forced,
-                  "Shut old mounts and gateways out. Old servers are still a reason to refuse");
+                  "Lock out mounts and gateways that run the old version. Servers must still be upgraded first");
   finish.add_flag("--json", options->as_json, "Print JSON");
   finish.callback(
       [options, &choice] { choice.run = [options](Servers& servers) { return finish_upgrade(&servers, *options); }; });

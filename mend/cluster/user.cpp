@@ -133,7 +133,7 @@ Task<Outcome> list_users(Servers* servers, UserOptions options) {
 }  // namespace
 
 void add_user(CLI::App& app, Choice& choice) {
-  CLI::App& group = *app.add_subcommand("user", "The people who use the gateways");
+  CLI::App& group = *app.add_subcommand("user", "Manage the accounts for the gateways (web, WebDAV and S3).");
   group.require_subcommand(1);
   auto options = std::make_shared<UserOptions>();
   using Run = Task<Outcome> (*)(Servers*, UserOptions);
@@ -146,26 +146,30 @@ void add_user(CLI::App& app, Choice& choice) {
     return one;
   };
   CLI::App& add = command(
-      "add", "Adds a user, and prints the access key and the secret. From the first user on, gateways ask for them.",
+      "add",
+      "Add a user, and print the access key and its secret. Once the first user exists, the gateways require a login.",
       [](Servers* servers, UserOptions wish) { return give_keys(servers, std::move(wish), true); });
   add_path(add, "--home", options->home,
-           "The only folder that the user sees: in a mount, or as /folder from the root. It is made if it is missing",
+           "The only folder that the user sees: a path in a mount, or /folder from the root of the filesystem. It is "
+           "created if it is missing",
            choice)
       ->required();
-  add.add_option("--uid", options->uid, "With whose rights files are used; never 0 (default: the home's owner)")
+  add.add_option("--uid", options->uid, "The user ID whose permissions apply; never 0 (default: the owner of the home)")
+      ->type_name("UID")
       ->check(CLI::Range(1U, UINT32_MAX - 1));
-  add.add_option("--groups", options->groups, "The user's groups; new files get the first (default: the home's)")
+  add.add_option("--groups", options->groups,
+                 "The user's group IDs. New files get the first (default: the group of the home)")
       ->delimiter(',')
       ->allow_extra_args(false)
       ->type_name("GID,...");
   add.add_flag("--admin", options->is_admin, "The user may also see and change the state of the cluster");
-  add.add_flag("--read-only", options->is_read_only, "The user can change nothing");
+  add.add_flag("--read-only", options->is_read_only, "The user may only read");
   add.add_option("--bucket", options->buckets, "The user sees only this folder of the home; can be repeated")
       ->allow_extra_args(false)
       ->type_name("NAME");
-  command("list", "Prints a line for each user: name, access key, uid, groups, rights and home.", &list_users);
+  command("list", "List the users with access key, IDs, permissions and home.", &list_users);
   CLI::App& rotate =
-      command("rotate", "Gives a user a new access key and a new secret. The old ones end at once.",
+      command("rotate", "Give a user a new access key and secret. The old ones stop working immediately.",
               [](Servers* servers, UserOptions wish) { return give_keys(servers, std::move(wish), false); });
   for (CLI::App* one : {&add, &rotate}) {
     one->add_option_function<std::string>(
@@ -175,7 +179,7 @@ void add_user(CLI::App& app, Choice& choice) {
         "--secret-key", [options](const std::string& key) { options->secret_key = key; },
         "A secret of your choice; - reads it from standard input, where others cannot see it");
   }
-  command("remove", "Ends a user's keys at once. The files stay.", &remove_user);
+  command("remove", "Remove a user. The access key stops working immediately, and the files are kept.", &remove_user);
 }
 
 }  // namespace mendfs::mend

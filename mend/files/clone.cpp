@@ -87,7 +87,8 @@ Outcome make_clone(const CloneOptions& options) {
 void add_clone(CLI::App& group, Choice& choice) {
   auto options = std::make_shared<CloneOptions>();
   CLI::App& app = *group.add_subcommand(
-      "clone", "Makes a second file with the same bytes, at once. It takes no space until one of the two is written.");
+      "clone",
+      "Copy a file instantly, sharing its blocks. The clone takes no space until one of the two files is written.");
   app.add_option("source", options->source, "A file in a mount that nobody has open for writing")->required();
   app.add_option("target", options->target, "The new file, in the same mount")->required();
   app.add_flag("--json", options->as_json, "Print JSON");

@@ -53,13 +53,12 @@ Task<Outcome> list_damaged(Servers* servers, DamagedOptions options) {
 
 void add_damaged(CLI::App& group, Choice& choice) {
   auto options = std::make_shared<DamagedOptions>();
-  CLI::App& app =
-      add_command(group, "damaged",
-                  "Lists the files that cannot be read. Damaged blocks are known once a read or a scrub has "
-                  "found them. Exit code 1: there are some.",
-                  choice);
-  app.add_flag("--trash", options->in_trash, "List those in the trash instead, by the paths that they had");
-  app.add_flag("--json", options->as_json, "Print a line of JSON for each");
+  CLI::App& app = add_command(group, "damaged",
+                              "List the files that cannot be read. A damaged block is known only after a read or a "
+                              "scrub has found it. The exit code is 1 if there are such files.",
+                              choice);
+  app.add_flag("--trash", options->in_trash, "List unreadable files in the trash instead, by their former paths");
+  app.add_flag("--json", options->as_json, "Print one line of JSON per file");
   app.callback(
       [options, &choice] { choice.run = [options](Servers& servers) { return list_damaged(&servers, *options); }; });
 }

@@ -43,11 +43,13 @@ Task<Outcome> declare_lost(Servers* servers, bool is_sure) {
 
 void add_declare_lost(CLI::App& group, Choice& choice) {
   auto is_sure = std::make_shared<bool>(false);
-  CLI::App& app = add_command(group, "declare-lost",
-                              "Gives up the blocks of which no dataserver has a complete copy. Writes go on then, and "
-                              "reads of these blocks fail until they are written again.",
-                              choice);
-  app.add_flag("--yes", *is_sure, "Do it. Without this it only says what would be given up");
+  CLI::App& app =
+      add_command(group, "declare-lost",
+                  "Give up on blocks whose copies are all lost. Use this last resort when no dataserver has a complete "
+                  "copy and none will come back. Writes then continue, and reads of these blocks fail until they are "
+                  "overwritten. Without --yes, the command only shows what would be given up.",
+                  choice);
+  app.add_flag("--yes", *is_sure, "Really declare the blocks lost");
   app.callback(
       [is_sure, &choice] { choice.run = [is_sure](Servers& servers) { return declare_lost(&servers, *is_sure); }; });
 }

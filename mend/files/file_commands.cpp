@@ -100,10 +100,10 @@ void add_file_command(CLI::App& group, const std::string& name, const std::strin
                       Task<Outcome> (*run)(Servers*, FileOptions)) {
   auto options = std::make_shared<FileOptions>();
   CLI::App& app = add_command(group, name, description, choice);
-  add_path(app, "path", options->path, "The file, in a mount, or as /folder/file from the root of the filesystem",
+  add_path(app, "path", options->path, "The file: a path in a mount, or /folder/file from the root of the filesystem",
            choice)
       ->required();
-  app.add_flag("--blocks", options->with_blocks, "Print each block, too");
+  app.add_flag("--blocks", options->with_blocks, "Also list each block");
   app.add_flag("--json", options->as_json, "Print JSON");
   app.callback(
       [options, run, &choice] { choice.run = [options, run](Servers& servers) { return run(&servers, *options); }; });
@@ -112,12 +112,11 @@ void add_file_command(CLI::App& group, const std::string& name, const std::strin
 }  // namespace
 
 void add_file_commands(CLI::App& group, Choice& choice) {
-  add_file_command(group, "info", "Shows on which dataservers a file's blocks are, and which copies are good.", choice,
-                   show_info);
+  add_file_command(group, "info", "Show where a file is stored, and which copies are good.", choice, show_info);
   add_file_command(group, "verify",
-                   "Reads all copies of a file and compares them with their checksums. Exit code 1: not all are good.",
+                   "Check all copies of a file against their checksums. The exit code is 1 unless all copies are good.",
                    choice, verify);
-  add_file_command(group, "heal", "Mends the copies of a file that are damaged, missing or old, now.", choice, heal);
+  add_file_command(group, "heal", "Repair a file's damaged, missing or outdated copies now.", choice, heal);
 }
 
 }  // namespace mendfs::mend

@@ -82,34 +82,40 @@ Task<Outcome> list_or_restore_versions(FolderCommand command, std::optional<std:
 }  // namespace
 
 void add_folder_commands(CLI::App& group, Choice& choice) {
-  CLI::App& du = add_command(group, "du", "Says at once how many bytes, files and folders are below a folder.", choice);
+  CLI::App& du = add_command(group, "du", "Show a folder's total size and number of files, instantly.", choice);
   add_folder_options(du, show_sums, "The folder", choice);
 
-  CLI::App& trash = *group.add_subcommand("trash", "Files that were deleted or replaced (mend set --trash)");
+  CLI::App& trash = *group.add_subcommand(
+      "trash", "List, restore or purge deleted files. \"mend set --trash\" sets how long they are kept.");
   trash.require_subcommand(1);
-  CLI::App& listing = add_command(trash, "list",
-                                  "Shows what the trash has of a path and all below it, the newest first: when it was "
-                                  "deleted, by whom, from which mount. In a mount, users see their own files.",
-                                  choice);
+  CLI::App& listing =
+      add_command(trash, "list",
+                  "List the deleted files at or below a path, newest first. Each line shows when the file was deleted, "
+                  "by whom, and from which mount. Ordinary users see only their own files.",
+                  choice);
   add_folder_options(listing, list_trash, "The file or folder", choice);
-  CLI::App& restore = add_command(
-      trash, "restore",
-      "Undoes the last deletion of a file or in a folder: all that one process has deleted "
-      "there, and others just before it. Nothing is replaced: where a name is taken, NAME.restored is made.",
-      choice);
+  CLI::App& restore =
+      add_command(trash, "restore",
+                  "Undo the last deletion of a file, or within a folder. One deletion is everything that one process "
+                  "deleted there, including what other processes deleted just before. Existing files are never "
+                  "overwritten: if a name is taken, the file is restored as NAME.restored.",
+                  choice);
   auto& restoring = add_folder_options(restore, restore_from_trash, "The file or folder", choice);
-  restore.add_flag("--all", restoring.all, "Also what was deleted there before the last deletion");
-  restore.add_flag("--dry-run", restoring.is_dry_run, "Say what would come back, and change nothing");
-  restore.add_option("--to", restoring.to, "Into this folder, which exists, in place of the one that PATH is in")
+  restore.add_flag("--all", restoring.all, "Also undo all earlier deletions");
+  restore.add_flag("--dry-run", restoring.is_dry_run, "Only show what would be restored");
+  restore.add_option("--to", restoring.to, "Restore into this existing folder instead of the original one")
       ->type_name("FOLDER");
   CLI::App& empty = add_command(
-      trash, "empty", "Drops what the trash has of a path and all below it, for good. Users drop their own.", choice);
+      trash, "empty",
+      "Permanently purge the deleted files at or below a path. Ordinary users purge only their own files.", choice);
   add_folder_options(empty, empty_trash, "The file or folder", choice);
 
-  CLI::App& versions =
-      add_command(group, "versions", "Lists the files that have had this name, numbered, the newest first.", choice);
+  CLI::App& versions = add_command(group, "versions",
+                                   "List or restore earlier versions of a file. The versions come from the trash and "
+                                   "from snapshots, and are numbered with the newest first.",
+                                   choice);
   auto& to_restore = add_folder_options(versions, list_or_restore_versions, "The file", choice);
-  versions.add_option("--restore", to_restore, "Give this version the name. The present file becomes a version")
+  versions.add_option("--restore", to_restore, "Restore version N. The current file is kept as a version")
       ->type_name("N")
       ->check(CLI::Range(1, INT32_MAX));
 }

@@ -7,11 +7,11 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <ctime>
 #include <map>
 
 #include "base/text.h"
+#include "cli/quantities.h"
 #include "mend/base/answer.h"
 
 namespace mendfs::mend {
@@ -24,12 +24,11 @@ using protocol::TrashEntry;
 constexpr std::int64_t kNanosecondsInSecond = 1'000'000'000;
 
 struct TimeUnit {
-  char letter;
   std::int64_t seconds;
   const char* name;
 };
-constexpr std::array kTimeUnits{TimeUnit{'w', 604'800, "week"}, TimeUnit{'d', 86'400, "day"},
-                                TimeUnit{'h', 3600, "hour"}, TimeUnit{'m', 60, "minute"}, TimeUnit{'s', 1, "second"}};
+constexpr std::array kTimeUnits{TimeUnit{604'800, "week"}, TimeUnit{86'400, "day"}, TimeUnit{3600, "hour"},
+                                TimeUnit{60, "minute"}, TimeUnit{1, "second"}};
 
 std::string size_of_entry(const TrashEntry& entry) {
   if (S_ISREG(entry.mode)) return bytes_text(entry.size);
@@ -77,20 +76,11 @@ const char* change_text(protocol::PathChange::Kind kind) {
 }
 
 Result<std::int64_t> parse_retention(std::string_view text) {
-  if (text == "off" || text == "0") return std::int64_t{0};
+  if (text == "off") return std::int64_t{0};
   if (text == "inherit") return protocol::FolderSettings::kInherit;
-  double count = 0;
-  const char* const end = text.data() + text.size();
-  const auto [letter, error] = std::from_chars(text.data(), end, count, std::chars_format::fixed);
-  for (const TimeUnit& unit : kTimeUnits) {
-    if (error != std::errc{} || letter + 1 != end || *letter != unit.letter) continue;
-    const double span = count * static_cast<double>(unit.seconds * kNanosecondsInSecond);
-    if (span >= 0 && span <= static_cast<double>(protocol::FolderSettings::kTrashMax))
-      return static_cast<std::int64_t>(span);
-  }
-  return Error{ErrorCode::InvalidArgument,
-               fmt::format("'{}' is no time for a trash: write it like 30m, 24h or 7d, up to 3650d, or off or inherit",
-                           as_one_line(text))};
+  MENDFS_TRY(const std::chrono::nanoseconds duration, cli::parse_duration(text));
+  if (duration.count() <= protocol::FolderSettings::kTrashMax) return duration.count();
+  return Error{ErrorCode::InvalidArgument, fmt::format("'{}' is too long: the limit is 3650 days", as_one_line(text))};
 }
 
 std::string time_span_text(std::int64_t nanoseconds) {

@@ -57,10 +57,11 @@ Task<Outcome> break_locks(Servers* servers, std::string path) {
 
 void add_locks(CLI::App& group, Choice& choice) {
   auto options = std::make_shared<LocksOptions>();
-  CLI::App& app = add_command(group, "locks", "Lists who has locks on files, and who waits for one.", choice);
+  CLI::App& app =
+      add_command(group, "locks",
+                  "List or break file locks. The list shows who holds each lock and who is waiting for it.", choice);
   add_path(app, "--break", options->to_break,
-           "Take all locks on this file from those who have them: their reads and writes of it fail from then on",
-           choice);
+           "Revoke all locks on this file. The programs that held them get errors when they read or write it", choice);
   app.add_flag("--json", options->as_json, "Print JSON");
   app.callback([options, &choice] {
     choice.run = [options](Servers& servers) {

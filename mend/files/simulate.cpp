@@ -50,14 +50,14 @@ Task<Outcome> show_loss(Servers* servers, LossOptions options) {
 }  // namespace
 
 void add_simulate(CLI::App& app, Choice& choice) {
-  CLI::App& group = *app.add_subcommand("simulate", "Says what would happen, and does nothing");
+  CLI::App& group = *app.add_subcommand("simulate", "Predict the effect of a failure, without changing anything.");
   group.require_subcommand(1);
   auto options = std::make_shared<LossOptions>();
-  CLI::App& loss = add_command(
-      group, "loss",
-      "Says how many files would be lost, read-only or unaffected if these dataservers, hosts or racks were gone.",
-      choice);
-  loss.add_option("servers", options->servers, "Their IDs, addresses, hosts or racks, as in `mend status`")
+  CLI::App& loss = add_command(group, "loss",
+                               "Show what losing some dataservers, hosts or racks would cost. The command counts the "
+                               "files that would be lost, read-only or unaffected, and changes nothing.",
+                               choice);
+  loss.add_option("servers", options->servers, "Server IDs, addresses, hosts or racks, as \"mend status\" shows them")
       ->required()
       ->type_name("SERVER...");
   loss.add_flag("--json", options->as_json, "Print JSON");

@@ -112,26 +112,29 @@ Task<Outcome> set_or_show_schedule(FolderCommand command, ScheduleOptions option
 }
 
 void add_snapshot_name(CLI::App& app, std::string& name) {
-  app.add_option("name", name, "The snapshot")->type_name("NAME")->required();
+  app.add_option("name", name, "The name of the snapshot")->type_name("NAME")->required();
 }
 
 void add_snapshot_schedule(CLI::App& group, Choice& choice) {
-  CLI::App& app = add_command(group, "schedule",
-                              "Has snapshots of a folder taken and deleted by the clock, the first one now. Replaces "
-                              "the schedule that it has. Without an option: shows it.",
-                              choice);
+  CLI::App& app =
+      add_command(group, "schedule",
+                  "Take and expire snapshots of a folder automatically. The first snapshot is taken now. A new "
+                  "schedule replaces the folder's old one. Without options, the command shows the current schedule.",
+                  choice);
   ScheduleOptions& options = add_folder_options(app, set_or_show_schedule, "The folder", choice);
-  CLI::Option* const off = app.add_flag("--off", options.is_off, "Take no more. Those that are there stay");
-  const auto add_count = [&](const char* flag, std::optional<std::uint32_t>& count, const char* periods) {
-    app.add_option(flag, count, fmt::format("Keep one of each of the last N {}", periods))
+  CLI::Option* const off = app.add_flag("--off", options.is_off, "Remove the schedule. Existing snapshots are kept");
+  const auto add_count = [&](const char* flag, std::optional<std::uint32_t>& count, const char* period) {
+    app.add_option(flag, count, fmt::format("Take a snapshot each {0}, and keep those of the last N {0}s", period))
         ->type_name("N")
         ->check(CLI::Range(std::uint64_t{0}, protocol::Schedule::kCountMax))
         ->excludes(off);
   };
-  add_count("--hourly", options.hourly, "hours");
-  add_count("--daily", options.daily, "days");
-  add_count("--weekly", options.weekly, "weeks");
-  add_hold_time(app, "--hold", options.hold, "Hold each for so long, but no longer than it is kept")->excludes(off);
+  add_count("--hourly", options.hourly, "hour");
+  add_count("--daily", options.daily, "day");
+  add_count("--weekly", options.weekly, "week");
+  add_hold_time(app, "--hold", options.hold,
+                "Protect each snapshot from deletion for this long, but no longer than the schedule keeps it")
+      ->excludes(off);
 }
 
 }  // namespace
@@ -139,35 +142,39 @@ void add_snapshot_schedule(CLI::App& group, Choice& choice) {
 CLI::Option* add_hold_time(CLI::App& app, const char* flag, std::int64_t& length, const char* description) {
   const auto refusal = [](const std::string& text) {
     const Result<std::int64_t> time = parse_retention(text);
-    return std::string(
-        time && Duration(*time) >= std::chrono::seconds(1) ? "" : "write a time like 24h or 90d, up to 3650d");
+    if (!time.ok()) return time.error().message;
+    return std::string(Duration(*time) >= std::chrono::seconds(1) ? "" : "write a time like 24h or 90d, up to 3650d");
   };
   const auto take = [&length](const std::string& text) { length = *parse_retention(text); };
   return app.add_option_function<std::string>(flag, take, description)->type_name("TIME")->check(refusal);
 }
 
 void add_snapshot(CLI::App& app, Choice& choice) {
-  CLI::App& group = *app.add_subcommand("snapshot", "A folder as it was at one moment, read-only in FOLDER/.snap/NAME");
+  CLI::App& group = *app.add_subcommand(
+      "snapshot", "Manage read-only snapshots of folders. A snapshot appears as FOLDER/.snap/NAME.");
   group.require_subcommand(1);
-  CLI::App& create = add_command(group, "create", "Takes a snapshot of a folder and all below it, at once.", choice);
+  CLI::App& create = add_command(group, "create", "Take a snapshot of a folder and everything below it.", choice);
   add_snapshot_name(create, add_folder_options(create, create_snapshot, "The folder", choice).name);
-  CLI::App& listing =
-      add_command(group, "list", "Shows the snapshots that have a folder, and those of the folders below it.", choice);
+  CLI::App& listing = add_command(group, "list", "List the snapshots that contain a folder or its subfolders.", choice);
   add_folder_options(listing, list_snapshots, "The folder", choice);
-  CLI::App& deletion = add_command(group, "delete", "Deletes a snapshot, for good.", choice);
+  CLI::App& deletion = add_command(group, "delete", "Delete a snapshot permanently.", choice);
   add_snapshot_name(deletion, add_folder_options(deletion, delete_snapshot, "The folder", choice).name);
-  CLI::App& hold = add_command(
-      group, "hold", "Keeps a snapshot from being deleted, even with the key. A hold cannot be shortened.", choice);
+  CLI::App& hold = add_command(group, "hold",
+                               "Protect a snapshot from deletion for some time. Not even administrators can delete a "
+                               "held snapshot. A hold can be extended, but not shortened.",
+                               choice);
   folder_op::HoldSnapshot& held = add_folder_options(hold, hold_snapshot, "The folder", choice);
   add_snapshot_name(hold, held.name);
-  add_hold_time(hold, "--for", held.length, "How long from now on, as in 90d")->required();
+  add_hold_time(hold, "--for", held.length, "How long from now, such as 90d or 1y; at most 3650 days")->required();
   add_snapshot_schedule(group, choice);
   add_snapshot_rollback(group, choice);
-  CLI::App& diff =
-      add_command(group, "diff", "Lists the paths that were added, removed or modified since a snapshot.", choice);
+  CLI::App& diff = add_command(
+      group, "diff", "List the paths that have changed since a snapshot. Each is marked as added, removed or modified.",
+      choice);
   folder_op::CompareSnapshots& compare = add_folder_options(diff, compare_snapshots, "The folder", choice);
   add_snapshot_name(diff, compare.earlier);
-  diff.add_option("later", compare.later, "Up to this snapshot, and not up to now")->type_name("NAME");
+  diff.add_option("later", compare.later, "Compare with this snapshot instead of the current contents")
+      ->type_name("NAME");
 }
 
 }  // namespace mendfs::mend

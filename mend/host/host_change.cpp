@@ -59,20 +59,21 @@ Task<Outcome> remove_host(Servers* servers, HostRemoval removal) {
 }  // namespace
 
 void add_host_commands(CLI::App& app, Choice& choice) {
-  CLI::App& group = *app.add_subcommand("host", "The hosts that have disks");
+  CLI::App& group = *app.add_subcommand("host", "Add or remove a host with all its disks.");
   group.require_subcommand(1);
   add_command(group, "add",
-              "Has the filesystem take the servers of this host, once they run. mend init and mend join do that by "
-              "themselves where systemd starts the servers.",
+              "Add this host's running servers to the cluster. This is needed only without systemd: start the servers "
+              "that mend init or mend join has listed, and then run this command.",
               choice)
       .callback([&choice] { choice.run = [](Servers& servers) { return add_host(&servers); }; });
 
   auto removal = std::make_shared<HostRemoval>();
-  CLI::App& remove = add_command(group, "remove",
-                                 "Drains the disks of a host, and moves its metaserver to a host that has none. "
-                                 "Returns when the host can be switched off. It may be dead already.",
-                                 choice);
-  remove.add_option("host", removal->name, "Its name, as in `mend status`")->required();
+  CLI::App& remove = add_command(
+      group, "remove",
+      "Remove a host from the cluster. Its data is copied to the other hosts, and its metaserver moves to a host that "
+      "has none. The command returns when the host can be switched off. It also works for a host that is already dead.",
+      choice);
+  remove.add_option("host", removal->name, "The name of the host, as \"mend status\" shows it")->required();
   remove.add_flag("--dry-run", removal->is_dry_run, "Only print what would be done");
   remove.callback(
       [removal, &choice] { choice.run = [removal](Servers& servers) { return remove_host(&servers, *removal); }; });

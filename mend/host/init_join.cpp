@@ -303,9 +303,11 @@ Outcome run_setup(SetupWork work, const SetupOptions& options, const std::string
 }
 
 void add_setup_options(CLI::App& app, Choice& choice, const std::shared_ptr<SetupOptions>& options, SetupWork work) {
-  app.add_option("disks", options->disks, "Where the disks are mounted: empty folders, or those that this host had")
+  app.add_option("disks", options->disks,
+                 "The mount points of the data disks: empty folders, or disks that this host has used before")
       ->type_name("DISK...");
-  app.add_option("--address", options->address, "The name or IP address by which others call this host (its host name)")
+  app.add_option("--address", options->address,
+                 "The name or IP address at which other hosts reach this one (default: its host name)")
       ->type_name("HOST");
   app.add_flag("--dry-run", options->is_dry_run, "Only print what would be done");
   app.callback([options, work, &choice] {
@@ -316,22 +318,26 @@ void add_setup_options(CLI::App& app, Choice& choice, const std::shared_ptr<Setu
 }  // namespace
 
 void add_init(CLI::App& group, Choice& choice) {
-  CLI::App& app = *group.add_subcommand("init",
-                                        "Makes a filesystem on this host: the key, a metaserver, a dataserver for each "
-                                        "disk, a gateway, and their services. Prints a token for mend join.");
+  CLI::App& app = *group.add_subcommand(
+      "init",
+      "Create a new cluster, with this machine as its first host. This sets up the cluster key, a metaserver, a "
+      "dataserver for each disk, a gateway, and their services. It prints a token for \"mend join\".");
   auto options = std::make_shared<SetupOptions>();
   app.add_flag("--restore", options->restores,
-               "Bring back the filesystem of these disks, after all metaservers have lost their directories");
+               "Recover the filesystem that is on these disks, after all metaservers have lost their directories");
   add_setup_options(app, choice, options, run_init);
 }
 
 void add_join(CLI::App& group, Choice& choice) {
   auto options = std::make_shared<SetupOptions>();
-  CLI::App& app = *group.add_subcommand("join",
-                                        "Fetches the key and the addresses of a filesystem, so that this host can "
-                                        "mount it. With disks, it also runs servers for it.");
+  CLI::App& app =
+      *group.add_subcommand("join",
+                            "Join this machine to a cluster, or add disks to it. The command fetches the cluster key "
+                            "and the addresses of the metaservers, so that this machine can mount the filesystem. With "
+                            "disks, it also sets up a dataserver for each of them.");
   app.add_option("token", options->token,
-                 "As mend init, mend token or mend key rotate print it; - or none: from standard input");
+                 "The token that mend init, mend token or mend key rotate printed. Without it, or with -, it is read "
+                 "from standard input");
   add_setup_options(app, choice, options, run_join);
 }
 

@@ -126,14 +126,16 @@ Task<Outcome> rotate_key(Servers* servers, std::string file, RotateOptions optio
 
 void add_key_rotate(CLI::App& group, Choice& choice) {
   auto options = std::make_shared<RotateOptions>();
-  CLI::App& app = add_command(group, "rotate",
-                              "Makes a new key, and prints a token with which root on each other host fetches it. "
-                              "Nothing is restarted.",
-                              choice);
+  CLI::App& app =
+      add_command(group, "rotate",
+                  "Replace the cluster key without restarting anything. The command prints a token: run \"mend join "
+                  "TOKEN\" as root on every other host and client, and then \"mend key rotate --finish\".",
+                  choice);
   app.add_flag("--finish", options->finishes,
-               "End the old key and its connections. Refused while a host lacks the new one");
-  app.add_flag("--force", options->is_forced,
-               "Go on although hosts have another key or lack the new one; --finish shuts them out");
+               "Revoke the old key and close its connections. This is refused while a host lacks the new key");
+  app.add_flag(
+      "--force", options->is_forced,
+      "Continue although some hosts have another key or lack the new one. With --finish, those hosts are locked out");
   app.callback([options, &choice] {
     choice.run = [options, &choice](Servers& servers) {
       return rotate_key(&servers, key_file_or_default(choice.key_file), *options);

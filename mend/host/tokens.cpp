@@ -98,9 +98,9 @@ Result<std::string> revoke_tokens(const std::string& key_file, const TokenOption
 
 void add_token_revoke(CLI::App& group, Choice& choice) {
   auto options = std::make_shared<TokenOptions>();
-  CLI::App& app = *group.add_subcommand("revoke", "Ends a token that this host has made.");
+  CLI::App& app = *group.add_subcommand("revoke", "Revoke a token that this host has issued.");
   CLI::Option* named = app.add_option("token", options->named, "The token or its ID; - reads it from standard input");
-  app.add_flag("--all", options->is_all, "All tokens of this host")->excludes(named);
+  app.add_flag("--all", options->is_all, "Revoke all tokens of this host")->excludes(named);
   app.callback([options, &choice] {
     choice.run_alone = [options, &choice] {
       const Result<std::string> lines = revoke_tokens(key_file_or_default(choice.key_file), *options);
@@ -124,6 +124,11 @@ Result<Token> read_token(const std::string& word) {
   if (::isatty(STDIN_FILENO) != 0) {
     std::fputs("The token: ", stderr);
     std::getline(std::cin, input);
+    // A pasted token may have a line break in it.
+    for (std::string more; !input.empty() && !Token::find_in(input).ok(); input += "\n" + more) {
+      std::fputs("The rest of the token, or an empty line: ", stderr);
+      if (!std::getline(std::cin, more) || more.empty()) break;
+    }
   } else {
     input.resize(std::fread(input.data(), 1, input.size(), stdin));
   }
@@ -193,12 +198,12 @@ Task<std::vector<ServerKeys>> ask_for_keys(Servers* servers, std::vector<Address
 void add_token(CLI::App& app, Choice& choice) {
   auto options = std::make_shared<TokenOptions>();
   CLI::App& group = add_command(app, "token",
-                                "Prints a new token, with which hosts join for an hour: mend join TOKEN. It fetches "
-                                "the key from this host, so keep it as secret as the key.",
+                                "Print a token for \"mend join\", valid for one hour. Whoever has the token can fetch "
+                                "the cluster key from this host, so keep it secret.",
                                 choice);
   group.require_subcommand(0, 1);
   group.add_flag("--json", options->as_json, "Print JSON");
-  const CLI::App* listing = group.add_subcommand("list", "Shows the IDs of the valid tokens that this host has made.");
+  const CLI::App* listing = group.add_subcommand("list", "List the valid tokens that this host has issued.");
   add_token_revoke(group, choice);
   group.callback([options, listing, &choice] {
     choice.run = [options, listing, &choice](Servers& servers) {

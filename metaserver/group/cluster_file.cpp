@@ -34,6 +34,7 @@ std::vector<Line> lines_of(std::string_view text) {
   std::vector<Line> lines;
   for (const TextLine& content : content_lines(text)) {
     const std::string_view line = content.text;
+    if (line == "---" || line == "...") continue;  // the start and the end of a YAML document
     const std::size_t colon = std::min(line.find(':'), line.size());
     lines.push_back({content.number, std::string(trimmed(line.substr(0, colon))),
                      unquoted(trimmed(line.substr(std::min(colon + 1, line.size())))), colon < line.size()});

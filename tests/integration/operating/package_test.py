@@ -16,8 +16,8 @@ PACKAGING = pathlib.Path(__file__).parents[3] / "packaging"
 def options_of(program):
     """The long options and the positionals that --help lists."""
     text = subprocess.run([cluster.BIN / program, "--help"], capture_output=True, text=True, check=True).stdout
-    long = re.findall(r"^  (?:-\w,)?--([\w-]+)", text, re.M)
-    positional = re.findall(r"^  (\w+) .*", text.split("Options:")[0].split("Positionals:")[1], re.M)
+    long = re.findall(r"^  (?:-\w, )?--([\w-]+)", text, re.M)
+    positional = re.findall(r"^  (\w+)", text.split("Options:")[0].split("Arguments:")[1].lower(), re.M)
     return set(long + positional) - {"help", "version", "config"}
 
 

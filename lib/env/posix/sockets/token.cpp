@@ -19,6 +19,8 @@ namespace {
 
 constexpr std::string_view kTokenPrefix = "mendfs-";
 constexpr std::size_t kCheckSize = 2;
+/// Enough for the longest host name.
+constexpr std::size_t kTokenTextSizeMax = 400;
 /// A token stays valid if the clock is set back to this long before the token was made.
 constexpr Duration kClockStepMax = std::chrono::minutes(1);
 
@@ -33,6 +35,23 @@ bool is_of_key_owner(const std::string& path, uid_t owner, mode_t forbidden) {
          (status.st_mode & forbidden) == 0;
 }
 
+std::optional<Token> token_at_start(std::string_view text) {
+  constexpr std::size_t kSign = kTokenPrefix.size() + 2 * (kTokenSize + kCheckSize);
+  if (text.size() <= kSign || text[kSign] != '@') return std::nullopt;
+  const std::optional<std::string> bytes =
+      from_hex_digits(text.substr(kTokenPrefix.size(), 2 * kTokenSize), kTokenSize);
+  if (!bytes) return std::nullopt;
+  const SharedSecret secret = secret_from(*bytes);
+  // The longest reading comes first, so that a whole token is never taken for one with a shorter port.
+  for (; text.size() > kSign + 1; text.remove_suffix(1)) {
+    Result<Address> address = parse_address(std::string(text.substr(kSign + 1)));
+    if (!address.ok()) continue;
+    Token token{std::move(*address), secret};
+    if (token.text() == text) return token;
+  }
+  return std::nullopt;
+}
+
 }  // namespace
 
 std::string Token::text() const {
@@ -43,17 +62,12 @@ std::string Token::text() const {
 }
 
 Result<Token> Token::find_in(std::string_view text) {
-  constexpr std::string_view kSpaces = " \t\r\n'\"";
-  for (std::size_t at = text.find(kTokenPrefix); at != std::string_view::npos; at = text.find(kTokenPrefix, at + 1)) {
-    const std::string_view word = text.substr(at, text.find_first_of(kSpaces, at) - at);
-    const std::size_t sign = word.find('@');
-    if (sign == std::string_view::npos) continue;
-    std::optional<std::string> bytes = from_hex_digits(word.substr(kTokenPrefix.size(), 2 * kTokenSize), kTokenSize);
-    Result<Address> address = parse_address(std::string(word.substr(sign + 1)));
-    if (!bytes || !address.ok()) continue;
-    Token token{std::move(*address), secret_from(std::move(*bytes))};
-    if (token.text() == word) return token;
-  }
+  // Mail programs and terminals break long lines. The checksum covers the address, so it shows where the token ends.
+  std::string joined(text);
+  std::erase_if(joined, [](unsigned char sign) { return sign <= ' ' || sign == '\\'; });
+  for (std::size_t at = joined.find(kTokenPrefix); at != std::string::npos; at = joined.find(kTokenPrefix, at + 1))
+    if (std::optional<Token> token = token_at_start(std::string_view(joined).substr(at, kTokenTextSizeMax)))
+      return std::move(*token);
   return Error{ErrorCode::InvalidArgument,
                "the token is mistyped or missing: copy all of it, from \"mendfs-\" to the port at its end"};
 }

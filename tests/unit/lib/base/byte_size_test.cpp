@@ -11,7 +11,8 @@ TEST_CASE("sizes are read as people write them", "[byte_size]") {
   CHECK(parse_byte_size("500GB").value() == 500'000'000'000);
   CHECK(parse_byte_size(" 2 GiB ").value() == 2ULL << 30);
   CHECK(parse_byte_size("4096").value() == 4096);
-  for (const char* wrong : {"", "M", "-1G", "1,5G", "1.2.3G", "1e9", "5X", "5GG", "50%", "inf", "99999999P", "5G\n"}) {
+  for (const char* wrong : {"0.5", "1.5B", "0.0001K", "", "M", "-1G", "1,5G", "1.2.3G", "1e9", "5X", "5GG", "50%",
+                            "inf", "99999999P", "5G\n"}) {
     CAPTURE(wrong);
     CHECK(parse_byte_size(wrong).code() == ErrorCode::InvalidArgument);
   }

@@ -80,6 +80,30 @@ TEST_CASE("a misspelt option in a settings file is refused", "[cli]") {
   std::filesystem::remove(file);
 }
 
+TEST_CASE("counts are decimal in every subcommand, and a unit may be a word of its own", "[cli]") {
+  unsigned count = 0;
+  std::string time;
+  std::vector<std::string> rest;
+  const auto run = [&](std::vector<const char*> words) {
+    CommandLine line("program", "Does things.");
+    CLI::App& command = *line.app().add_subcommand("keep");
+    command.add_option("--daily", count)->check(CLI::Range(1, 200'000));
+    command.add_option("--for", time)->type_name("TIME");
+    command.add_option("rest", rest);
+    words.insert(words.begin(), {"program", "keep"});
+    return line.parse(static_cast<int>(words.size()), words.data());
+  };
+  for (const auto& [text, number] : {std::pair{"030", 30U}, std::pair{"08", 8U}, std::pair{"100k", 100'000U}}) {
+    CHECK_FALSE(run({"--daily", text}));
+    CHECK(count == number);
+  }
+  for (const char* wrong : {"0x10", "1.5", "many", "300k"}) CHECK(run({"--daily", wrong}) == kExitUsage);
+  CHECK_FALSE(run({"--for", "30", "days", "lab"}));
+  CHECK((time == "30 days" && rest == std::vector<std::string>{"lab"}));
+  CHECK_FALSE(run({"--for", "30d", "days", "1w"}));
+  CHECK((time == "30d" && rest == std::vector<std::string>{"days", "1w"}));
+}
+
 TEST_CASE("help and version end with 0", "[cli]") {
   CHECK(parse({"--help"}).exit_code == kExitOk);
   CHECK(parse({"--version"}).exit_code == kExitOk);

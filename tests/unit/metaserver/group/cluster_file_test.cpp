@@ -24,6 +24,12 @@ TEST_CASE("it may have comments, a BOM and names in any case", "[cluster_file]")
   CHECK(parse_cluster_file("# one\nM: 1\n# two\nmetadata0: m").error().message.starts_with("line 4: "));
 }
 
+TEST_CASE("it may have the markers of a YAML document", "[cluster_file]") {
+  const std::string text = "---\nM: 1\nmetadata0: m:1\n...\n";
+  CHECK(is_cluster_file(text));
+  CHECK(parse_cluster_file(text).value() == std::vector<std::string>{"m:1"});
+}
+
 TEST_CASE("what is wrong in it is said with the line", "[cluster_file]") {
   const auto complaint = [](const std::string& text) {
     const auto parsed = parse_cluster_file(text);

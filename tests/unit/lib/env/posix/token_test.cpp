@@ -69,11 +69,14 @@ struct KeyedServer {
 TEST_CASE("a token is found among other words, and no letter of it can be mistyped", "[posix]") {
   const std::string text = Token{{"h1", 2222}, secret_from(std::string(kTokenSize, 't'))}.text();
   CHECK(Token::find_in("start mendfs-dataserver@2222\n    mend join " + text + "\r\n").value().text() == text);
+  CHECK(Token::find_in(text + "\n2 hosts: 5").value().text() == text);
   for (std::size_t i = 0; i < text.size(); ++i) {
     std::string changed = text;
     changed[i] = changed[i] == '3' ? '5' : '3';
     CHECK_FALSE(Token::find_in(changed).ok());
     CHECK_FALSE(Token::find_in(text.substr(0, i)).ok());
+    for (const char* gap : {" ", "\r\n  ", "\\\n"})
+      CHECK(Token::find_in("`" + text.substr(0, i) + gap + text.substr(i) + "`.").value().text() == text);
   }
 }
 
