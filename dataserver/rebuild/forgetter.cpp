@@ -33,8 +33,8 @@ bool Forgetter::is_left(Range range) const { return rebuild::is_left(node_.store
 void Forgetter::ask_for_consent(Range range) {
   awaiting_consent_.insert(range);
   node_.env.log.error(
-      "this dataserver keeps the last copy of a placement group that was declared lost: see \"A lost group turns up\" "
-      "in runbook.md range={}",
+      "this dataserver keeps the last copy of a placement group that was declared lost: see "
+      "\"A lost placement group turns up\" in runbook.md range={}",
       static_cast<std::uint32_t>(range));
 }
 

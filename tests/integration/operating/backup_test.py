@@ -19,7 +19,8 @@ from processes import DEADLINE, LONG_DEADLINE, Server
 PAGE = pathlib.Path(__file__).resolve().parents[3] / "docs" / "operating" / "backup.md"
 # The tests below unpack as many blocks as this says.
 BLOCKS_RUN = {"With restic": 3, "With rsync": 2, "Back up the metadata": 1, "Restore on a new disk": 1, "Checkpoints": 1,
-              "Restore from the dataservers": 1, "The way back": 1, "If the metaserver does not start": 1, "Several metaservers": 2}
+              "Restore from the dataservers": 1, "Undo or accept a restore": 1, "If the metaserver does not start": 1,
+              "Several metaservers": 2}
 EXAMPLE_NAME = "20260131-120000"
 
 
@@ -346,7 +347,8 @@ class PageOnCheckpoints(WithPage):
         self.make_checkpoint(create)
         self.type(restore)
         eventually(lambda: os.listdir(self.mnt) == ["lab"], "the command has restored it")
-        self.assertIn("the restore is accepted", self.type("exec < /dev/null\n" + blocks_by_heading()["The way back"][0]))
+        [accept] = blocks_by_heading()["Undo or accept a restore"]
+        self.assertIn("the restore is accepted", self.type("exec < /dev/null\n" + accept))
         (self.mnt / "later").touch()
         self.system.metaserver.kill()
         self.type(by_hand)
