@@ -51,7 +51,7 @@ Task<Result<Path>> Collection::folder_for(Quorum quorum) {
     path.push_back(name);
     const bool is_ours = path.size() >= folder_.size();
     const Quorum its_quorum = path.size() > folder_.size() ? Quorum::Two : Quorum::One;
-    Uploads::Keeping keeping{kCopies, static_cast<std::uint32_t>(its_quorum)};
+    const Uploads::Keeping keeping{std::max(kCopies, parent.layout.copy_count), static_cast<std::uint32_t>(its_quorum)};
     Result<protocol::Attributes> folder = co_await tree_.find(path);
     if (folder.code() == ErrorCode::NotFound) {
       Task<Result<protocol::Attributes>> work =
@@ -60,13 +60,6 @@ Task<Result<Path>> Collection::folder_for(Quorum quorum) {
       if (folder.code() == ErrorCode::Exists) folder = co_await tree_.find(path);
     }
     if (!folder) co_return folder.error();
-    // Somebody else has made it, and its files are kept as those around it.
-    const bool is_plain = is_ours && S_ISDIR(folder->mode) && folder->layout.ring == parent.layout.ring;
-    if (is_plain && looked_at_.insert(folder->inode).second) {
-      keeping.copies = std::max<std::uint32_t>(kCopies, folder->layout.copy_count);
-      MENDFS_CO_TRY_VOID(co_await tree_.find_open_directory(path));
-      MENDFS_CO_TRY_VOID(co_await uploads_.set_once(folder->inode, keeping));
-    }
     parent = std::move(*folder);
   }
   co_return wanted;

@@ -4,7 +4,6 @@
 
 #include <cstdint>
 #include <optional>
-#include <set>
 #include <string>
 #include <unordered_map>
 #include <vector>
@@ -24,7 +23,7 @@ constexpr const char* kCheckpointsFolder = ".checkpoints";
 std::string id_of_name(const std::string& name);
 std::string in_hex(ByteView bytes);
 
-/// Each file is on three dataservers. So many of them have to be there for it to be stored.
+/// Each file is on at least three dataservers. So many of them have to be there for it to be stored.
 enum class Quorum : std::uint32_t { One = 1, Two = 2 };
 
 class Collection {
@@ -62,8 +61,8 @@ class Collection {
   Task<Result<Item>> find(std::string id);
   /// At most 1,024 files. `after`: 0, or `next` of the page before.
   Task<Result<Page>> list(std::uint64_t after);
-  /// The folder whose new files are kept like this: the one of the files, or that of the keys in it. Made or set if
-  /// nobody has done so.
+  /// The folder whose new files are kept like this: the one of the files, or that of the keys in it. A missing folder
+  /// is created with these settings. An existing folder keeps its own, which only an administrator may change.
   Task<Result<Path>> folder_for(Quorum quorum);
   Path path_of(const std::string& name) const;
 
@@ -75,7 +74,6 @@ class Collection {
   Uploads& uploads_;
   Threads& threads_;
   const Path folder_;
-  std::set<InodeNumber> looked_at_;                     // folders that were there
   std::unordered_map<std::string, std::string> names_;  // by their IDs; some may be gone
   std::uint64_t listed_change_ = 0;                     // the folder's change number when all were listed
   Mutex learning_;

@@ -20,8 +20,6 @@ namespace {
 
 constexpr std::string_view kDraftPrefix = ".upload-";
 constexpr const char* kVersionName = "user.mendfs.version";
-/// Of a folder: this gateway, or another one, has said how its files are kept.
-constexpr const char* kSetOnceName = "user.mendfs.set_by_gateway";
 constexpr std::uint32_t kNewFileUmask = 022;
 /// In memory for each upload, twice for a moment.
 constexpr std::size_t kPieceSize = 1u << 20;
@@ -400,31 +398,23 @@ Task<Result<Stored>> Uploads::replace(Draft* draft, Path path, Condition conditi
   co_return stored;
 }
 
-Task<Result<void>> Uploads::set_once(InodeNumber folder, Keeping keeping) {
-  client::Filesystem& filesystem = tree_.filesystem();
-  const Result<std::string> done = co_await tree_.in_time(filesystem.get_xattr(folder, kSetOnceName));
-  if (done) co_return Result<void>{};
-  const std::pair<const char*, std::uint32_t> wishes[] = {
-      {"user.mendfs.copies", keeping.copies}, {"user.mendfs.write_min", keeping.write_min}, {kSetOnceName, 1}};
-  for (const auto& [attribute, number] : wishes) {
-    protocol::SetXattrRequest request;
-    request.inode = folder;
-    request.name = attribute;
-    request.value = std::to_string(number);
-    const Result<void> set = co_await tree_.in_time(filesystem.set_xattr(std::move(request)));
-    if (set.code() == ErrorCode::InvalidArgument) break;  // there are fewer dataservers
-    if (!set) co_return set;
-  }
-  co_return Result<void>{};
-}
-
 Task<Result<protocol::Attributes>> Uploads::make_folder(Path path, Keeping keeping) {
   MENDFS_CO_TRY(const Tree::Place place, co_await tree_.find_changeable(std::move(path)));
   if (place.now) co_return Error{ErrorCode::Exists, "the name is taken"};
   std::string name = draft_name();
   MENDFS_CO_TRY(const protocol::Attributes made, co_await tree_.make_directory_in(place.directory.inode, name));
   Draft draft(first_, {std::nullopt, made.inode, place.directory.inode, std::move(name)});
-  MENDFS_CO_TRY_VOID(co_await set_once(made.inode, keeping));
+  const std::pair<std::string_view, std::uint32_t> settings[] = {{protocol::kCopiesName, keeping.copies},
+                                                                 {protocol::kWriteMinName, keeping.write_min}};
+  for (const auto& [attribute, number] : settings) {
+    protocol::SetXattrRequest request;
+    request.inode = made.inode;
+    request.name = attribute;
+    request.value = std::to_string(number);
+    const Result<void> set = co_await tree_.in_time(tree_.filesystem().set_xattr(std::move(request)));
+    if (set.code() == ErrorCode::InvalidArgument) break;  // there are fewer dataservers
+    if (!set) co_return set.error();
+  }
   MENDFS_CO_TRY_VOID(co_await put_in_place(&draft, &place, true, std::nullopt));
   co_return made;
 }

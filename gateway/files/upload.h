@@ -113,11 +113,8 @@ class Uploads {
     std::uint32_t copies = 0;
     std::uint32_t write_min = 0;
   };
-  /// Nobody sees the folder before that is set.
+  /// Nobody sees the folder before that is set. With too few dataservers, the folder inherits its parent's settings.
   Task<Result<protocol::Attributes>> make_folder(Path path, Keeping keeping);
-  /// Sets it for a folder, unless that was done before: people may have set it otherwise since. With too few
-  /// dataservers all stays as it is.
-  Task<Result<void>> set_once(InodeNumber folder, Keeping keeping);
   /// Those that were broken off are taken away, in the background.
   bool is_tidy() const { return background_.empty(); }
 
