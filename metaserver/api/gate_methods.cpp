@@ -62,8 +62,7 @@ Task<Result<rpc::Value>> GateMethods::held() {
 
 Task<Result<rpc::Value>> GateMethods::accept() {
   const bool was_held = gate_.is_closed();
-  MENDFS_CO_TRY(const RestoreRecord last, leading_.names.last_restore());
-  if (was_held && last.has_dropped_hold)
+  if (gate_.keeps_held_snapshot())
     MENDFS_CO_TRY_VOID(
         take_permit(leading_.env.disk, "allow-accept", "this may free a held snapshot that the restore has dropped"));
   MENDFS_CO_TRY_VOID(co_await gate_.open());

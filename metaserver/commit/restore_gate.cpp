@@ -54,6 +54,11 @@ Duration RestoreGate::time_left() const {
   return clock_.left(closed_for_, {Series::Epochs, last->epoch, last->time});
 }
 
+bool RestoreGate::keeps_held_snapshot() const {
+  const Result<RestoreRecord> last = names_.last_restore();
+  return is_closed() && (!last.ok() || last->has_dropped_hold);
+}
+
 Task<Result<void>> RestoreGate::open() {
   MENDFS_CO_TRY_VOID(read_only_.check());
   MENDFS_CO_TRY(const RestoreRecord last, names_.last_restore());
@@ -77,6 +82,7 @@ Task<void> RestoreGate::run() {
     co_await sleep_for(env_.loop, kGateLookEvery);
     const Result<RestoreRecord> last = names_.last_restore();
     if (!last.ok() || last->epoch == 0 || time_left() > Duration::zero()) continue;
+    if (keeps_held_snapshot()) continue;
     // What only this metaserver knows is logged as soon as the level allows it.
     if (is_closed() || names_.level() >= AcceptRestore::kSince) {
       rare_branch<"gate: it opens when its time is over">();

@@ -18,7 +18,7 @@ namespace mendfs::metaserver {
 
 class RestoreGate {
  public:
-  /// It opens by itself after `closed_for`.
+  /// It opens by itself after `closed_for`, unless keeps_held_snapshot().
   RestoreGate(Env& env, Namespace& names, Submitter& submitter, const ReadOnlyMode& read_only,
               const RunningClock& clock, Duration closed_for);
 
@@ -39,6 +39,10 @@ class RestoreGate {
   /// Returns the time until the gate opens by itself, if the filesystem keeps running. That is zero if it is open, or
   /// about to open.
   Duration time_left() const;
+  /// Returns true if the restore has dropped a held snapshot, whose data only the closed gate still protects. The gate
+  /// then never opens by itself: only the metaserver that saved the previous metadata could tell when that hold
+  /// expires.
+  bool keeps_held_snapshot() const;
   /// Opens the gate for good.
   Task<Result<void>> open();
 

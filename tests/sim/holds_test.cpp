@@ -3,6 +3,7 @@
 #include <string>
 #include <vector>
 
+#include "answers/checkpoints.h"
 #include "answers/cluster_status.h"
 #include "metaserver/snapshots/schedule.h"
 #include "rpc/answer.h"
@@ -125,6 +126,7 @@ TEST_CASE_METHOD(Held, "a restore that keeps all holds is accepted without a fil
 }
 
 TEST_CASE_METHOD(Held, "to accept a restore frees no held snapshot", "[holds]") {
+  cluster.hold_after_restore(2min);
   const std::string checkpoint = make_checkpoint();
   take_held(1h);
   change("base", 0, "encrypted");
@@ -138,8 +140,9 @@ TEST_CASE_METHOD(Held, "to accept a restore frees no held snapshot", "[holds]") 
   filesystem = mount(cluster.new_client());
   const std::string refusal = refusal_of("checkpoint.accept");
   REQUIRE_THAT(refusal, Contains("may free a held snapshot"));
-  SECTION("so the way back has it") {
-    world.run_for(1min);
+  SECTION("so the way back has it, even after the usual undo window") {
+    world.run_for(3min);
+    REQUIRE(rpc::from_value<answers::HeldRestore>(ask("checkpoint.held", {}))->is_held);
     restore(saved);
     CHECK(frozen("monday/base") == base);
     CHECK_THAT(refusal_to_drop(), Contains("is held until"));
