@@ -1,13 +1,21 @@
 #include "dataserver/service/rescue_methods.h"
 
+#include <chrono>
 #include <utility>
+#include <vector>
 
 #include "dataserver/service/adoption.h"
 #include "dataserver/service/obedience.h"
 #include "protocol/common/timing.h"
 #include "protocol/control/control_call.h"
+#include "protocol/meta/metaservers.h"
 
 namespace mendfs::dataserver {
+namespace {
+
+constexpr auto kAskAboutCopiesEvery = std::chrono::seconds(5);
+
+}  // namespace
 
 template <class Request>
 void RescueMethods::add_method(rpc::MethodTable& table, const char* help) {
@@ -79,10 +87,36 @@ Task<void> RescueMethods::run() {
     if (!loaded.ok()) env_.log.warn("the rescue copies cannot be read error=\"{}\"", loaded.error().message);
   }
   while (!has_left(store_.superblock())) co_await sleep_for(env_.loop, timing::kHeartbeatEvery);
-  if (!copies_.list().empty())
-    env_.log.warn(
-        "this dataserver has left, and still has a rescue copy with the users' secret keys. If you miss no names, "
-        "delete its folder metadata. Else see \"Restore from the dataservers\" in backup.md");
+  for (bool has_warned = false;; has_warned = true) {
+    co_await drop_needless();
+    if (copies_.list().empty()) co_return;
+    if (!has_warned)
+      env_.log.warn(
+          "this dataserver has left, and still has a rescue copy with the users' secret keys. Leave it running: it "
+          "deletes its folder metadata as soon as the leader confirms that the copy is not needed");
+    co_await sleep_for(env_.loop, kAskAboutCopiesEvery);
+  }
+}
+
+/// The leader no longer calls a dataserver that has left, so the dataserver has to ask. Without an answer a copy stays.
+Task<void> RescueMethods::drop_needless() {
+  const std::vector<protocol::RescueCopy> all = copies_.list();
+  Result<std::vector<Address>> addresses = parse_addresses(store_.superblock().metaserver);
+  if (all.empty() || !addresses.ok() || addresses->empty()) co_return;
+  const std::string cluster = to_string(store_.superblock().cluster);
+  protocol::Metaservers metaservers(env_.loop, env_.network, std::move(*addresses));
+  metaservers.set_cluster(cluster);
+  for (const protocol::RescueCopy& copy : all) {
+    std::vector<rpc::Value> parameters{cluster, std::to_string(copy.end.epoch), to_string(copy.end.start),
+                                       std::to_string(copy.end.index)};
+    const Result<rpc::Value> is_needed =
+        co_await metaservers.call("checkpoint.needs_backup", std::move(parameters), timing::kHeartbeatTimeout);
+    if (!is_needed.ok() || *is_needed != rpc::Value(false)) continue;
+    const Mutex::Lock turn = co_await turn_.lock();
+    copies_.drop(copy.id);
+    co_await copies_.until_removed();
+    env_.log.info("an automatic metadata backup is deleted, since this dataserver has left copy={:016x}", copy.id);
+  }
 }
 
 void RescueMethods::scrub(std::uint64_t bytes_per_second) {

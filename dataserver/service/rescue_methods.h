@@ -36,6 +36,7 @@ class RescueMethods {
   Result<void> check_caller(const Uuid& start) const;
   protocol::RescueCopies listed() const;
   Task<void> run();
+  Task<void> drop_needless();
   Task<void> scrub_copies(std::uint64_t bytes_per_second);
 
   Env& env_;

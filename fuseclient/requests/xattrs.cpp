@@ -1,5 +1,6 @@
 // Extended attributes. Who may set or see which is the kernel's to say, but for the names of trusted.* in a list.
 #include <sys/xattr.h>
+#include <unistd.h>
 
 #include <string>
 #include <string_view>
@@ -11,6 +12,7 @@
 #include "fuseclient/system/convert.h"
 #include "protocol/meta/mode.h"
 #include "protocol/meta/mount_xattr.h"
+#include "protocol/meta/xattr.h"
 
 namespace mendfs::fuse {
 namespace {
@@ -40,6 +42,15 @@ bool refuse_foreign_class(fuse_req_t request, std::string_view name) {
   return true;
 }
 
+/// Write permission on a folder is not enough to change its storage settings, since they also apply to other users'
+/// files below it. As for quotas, the administrators are root and the user who mounted the filesystem.
+bool refuse_storage_setting(fuse_req_t request, std::string_view name) {
+  const uid_t caller = fuse_req_ctx(request)->uid;
+  if (!protocol::is_storage_setting(name) || caller == 0 || caller == ::getuid()) return false;
+  fuse_reply_err(request, EPERM);
+  return true;
+}
+
 void getxattr(fuse_req_t request, fuse_ino_t inode, const char* name, std::size_t size) {
   if (std::string_view(name) != protocol::kMetaserverXattr && refuse_foreign_class(request, name)) return;
   Requests::of(request).start(
@@ -60,7 +71,7 @@ void listxattr(fuse_req_t request, fuse_ino_t inode, std::size_t size) {
 }
 
 void setxattr(fuse_req_t request, fuse_ino_t inode, const char* name, const char* value, std::size_t size, int flags) {
-  if (refuse_foreign_class(request, name)) return;
+  if (refuse_foreign_class(request, name) || refuse_storage_setting(request, name)) return;
   protocol::SetXattrRequest change;
   change.inode = inode;
   change.name = name;
@@ -80,7 +91,7 @@ Task<Result<void>> remove_xattr(Filesystem& fs, InodeNumber inode, std::string n
 }
 
 void removexattr(fuse_req_t request, fuse_ino_t inode, const char* name) {
-  if (refuse_foreign_class(request, name)) return;
+  if (refuse_foreign_class(request, name) || refuse_storage_setting(request, name)) return;
   Requests::of(request).start(
       request, [inode, name = std::string(name)](Filesystem& fs) { return remove_xattr(fs, inode, name); }, reply_done);
 }

@@ -55,7 +55,13 @@ Task<Outcome> wait_until_empty(Servers* servers, std::uint64_t slot) {
     // A metaserver may be away for a while.
     if (found.ok() && !*found) {
       const char* what = is_up ? "is empty and has left: it can be stopped" : "has left, and others have its blocks";
-      co_return Outcome{kExitDone, fmt::format("dataserver {} {}\n", slot, what), ""};
+      std::string lines = fmt::format("dataserver {} {}\n", slot, what);
+      if (!is_up)
+        lines += fmt::format(
+            "warning: dataserver {} was offline, so its disk may still hold an automatic metadata backup with the "
+            "users' secret keys. Start the dataserver once more, which deletes the backup, or erase the disk\n",
+            slot);
+      co_return Outcome{kExitDone, std::move(lines), ""};
     }
     if (found.ok() && !(*found)->leaving)
       co_return Outcome{kExitNotWell, "", fmt::format("dataserver {} stays after all", slot)};

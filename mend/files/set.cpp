@@ -9,6 +9,7 @@
 
 #include "answers/cluster_status.h"
 #include "answers/files.h"
+#include "answers/folder_settings.h"
 #include "base/byte_size.h"
 #include "base/text.h"
 #include "cli/redundancy.h"
@@ -41,6 +42,7 @@ struct SetOptions {
   std::optional<bool> audit;
   protocol::FolderSettings settings;
   bool as_json = false;
+  bool lists = false;
 };
 
 bool is_no_quota(std::string_view text) { return text == "off" || text == "none"; }
@@ -181,6 +183,55 @@ Task<Outcome> set_redundancy(Servers* servers, SetOptions options) {
   co_return Outcome{kExitDone, std::move(lines), ""};
 }
 
+std::string describe_own_settings(const answers::OwnSettings& own) {
+  const auto span_text = [](std::int64_t seconds) { return time_span_text(seconds * 1'000'000'000); };
+  std::string line =
+      fmt::format("{}: copies {}, write-min {}, block size {}, stripe {}, audit {}", as_one_line(own.path), own.copies,
+                  own.write_min, size_text(own.block_size), size_text(own.stripe_size), own.audit ? "on" : "off");
+  if (own.quota_bytes) line += ", quota " + bytes_text(*own.quota_bytes);
+  if (own.quota_files) line += ", quota " + count_of(*own.quota_files, "file", "files");
+  if (own.trash_seconds) line += ", trash " + (*own.trash_seconds == 0 ? "off" : span_text(*own.trash_seconds));
+  if (const std::optional<answers::SnapshotCounts>& kept = own.schedule) {
+    line += fmt::format(", snapshots {} hourly, {} daily, {} weekly", kept->hourly, kept->daily, kept->weekly);
+    if (kept->hold_seconds != 0) line += ", held for " + span_text(kept->hold_seconds);
+  }
+  return line + "\n";
+}
+
+Task<Outcome> list_own_settings(Servers* servers, SetOptions options) {
+  std::string top = options.path;
+  if (!top.empty()) {
+    Target target;
+    target.path = top;
+    const Result<protocol::FolderReply> found = co_await ask_folder(servers, std::move(target), folder_op::Measure());
+    if (!found.ok()) co_return complain(found.error());
+    top = found->path;
+  }
+  if (!top.ends_with('/')) top += '/';
+  std::vector<answers::OwnSettings> folders;
+  std::string next;
+  do {
+    std::vector<rpc::Value> parameters;
+    if (!next.empty()) parameters.emplace_back(next);
+    const Result<rpc::Value> answer = co_await servers->ask("settings.list", std::move(parameters));
+    Result<answers::OwnSettingsPage> page = rpc::from_answer<answers::OwnSettingsPage>(answer);
+    if (!page.ok()) co_return complain(page.error());
+    for (answers::OwnSettings& own : page->folders)
+      if ((own.path + "/").starts_with(top)) folders.push_back(std::move(own));
+    next = page->next;
+  } while (!next.empty());
+  std::ranges::sort(folders, {}, &answers::OwnSettings::path);
+  if (options.as_json) {
+    nlohmann::ordered_json all;
+    all["folders"] = json_of_answer(folders);
+    co_return Outcome{kExitDone, print(all), ""};
+  }
+  std::string lines;
+  for (const answers::OwnSettings& own : folders) lines += describe_own_settings(own);
+  if (lines.empty()) lines = "This folder and all below it inherit their settings.\n";
+  co_return Outcome{kExitDone, std::move(lines), ""};
+}
+
 }  // namespace
 
 void add_set(CLI::App& group, Choice& choice) {
@@ -209,11 +260,23 @@ void add_set(CLI::App& group, Choice& choice) {
   add_setting(app, "--quota-files", settings.quota_files, &parse_quota_of_files,
               "At most so many files and folders are below. 0 or off: no quota")
       ->type_name("N");
+  CLI::Option* list = app.add_flag("--list", options->lists,
+                                   "List the folders with settings of their own: all, or those at and below PATH");
+  for (const char* setting :
+       {"--copies", "--write-min", "--block-size", "--stripe", "--audit", "--trash", "--quota", "--quota-files"})
+    list->excludes(setting);
   app.add_flag("--json", options->as_json, "Print JSON");
   add_path(app, "path", options->path, "The folder, in a mount, or as /folder from the root of the filesystem", choice)
-      ->check(refusal_of_local_path)
-      ->required();
+      ->check(refusal_of_local_path);
   app.callback([options, &choice] {
+    if (options->lists) {
+      choice.run = [options](Servers& servers) { return list_own_settings(&servers, *options); };
+      return;
+    }
+    if (choice.path == nullptr) {
+      choice.run_alone = [] { return Outcome{kExitNoAnswer, "", "path is required: name a folder, or use --list"}; };
+      return;
+    }
     if (!mount_around(options->path).empty()) options->path_in_mount = options->path;
     choice.run = [options, &choice](Servers& servers) {
       if (choice.has_key) options->path_in_mount.clear();

@@ -347,7 +347,10 @@ Task<Result<Outcome>> FsMethods::change(Request request) {
   MENDFS_CO_TRY(std::optional<Outcome> known, leading_.names.remembered(request.call));
   Result<Outcome> outcome = Outcome{};
   bool may_be_cut = known.has_value();  // the first time that it was asked for
-  if (known) {
+  if constexpr (std::is_same_v<Request, LinkRequest> || std::is_base_of_v<RenameRequest, Request>) {
+    Command::Body body = request;
+    outcome = co_await moves_.submit(std::move(body), std::move(known));
+  } else if (known) {
     outcome = std::move(*known);
   } else if constexpr (std::is_same_v<Request, SetAttributesRequest>) {
     if (request.size) MENDFS_CO_TRY_VOID(co_await held_.freeze(request.inode));

@@ -9,6 +9,7 @@
 #include "metaserver/cluster/leading.h"
 #include "metaserver/cluster/list_publisher.h"
 #include "metaserver/migrate/clone_gate.h"
+#include "metaserver/migrate/move_gate.h"
 #include "metaserver/placement/redundancy.h"
 #include "metaserver/recovery/held_bytes.h"
 #include "metaserver/sessions/delegations.h"
@@ -27,7 +28,7 @@ class FsMethods {
  public:
   FsMethods(Leading& leading, HeldBytes& held, ListPublisher& lists, CutTeller& cuts, LockKeeper& locks,
             SessionKeeper& sessions, Delegations& delegations, Truncates& truncates, RedundancyKeeper& redundancy,
-            CloneGate& clones, MountCalls& mounts)
+            CloneGate& clones, MoveGate& moves, MountCalls& mounts)
       : leading_(leading),
         held_(held),
         lists_(lists),
@@ -38,6 +39,7 @@ class FsMethods {
         truncates_(truncates),
         redundancy_(redundancy),
         clones_(clones),
+        moves_(moves),
         mounts_(mounts) {}
 
   void add_to(rpc::MethodTable& methods);
@@ -92,6 +94,7 @@ class FsMethods {
   Truncates& truncates_;
   RedundancyKeeper& redundancy_;
   CloneGate& clones_;
+  MoveGate& moves_;
   MountCalls& mounts_;
 };
 

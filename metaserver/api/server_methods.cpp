@@ -6,6 +6,7 @@
 
 #include "answers/files.h"
 #include "env/network.h"
+#include "metaserver/placement/own_settings.h"
 #include "rpc/answer.h"
 #include "rpc/arguments.h"
 
@@ -73,6 +74,11 @@ void ServerMethods::add_to(rpc::MethodTable& methods) {
       "'following': 1, "
       "'waiting': [{'path': '/thesis/log', 'reason': 'it is open for writing'}]}",
       &ServerMethods::set_redundancy);
+  add(methods, "settings.list", "S:,S:s",
+      "settings.list([next]): a page of the folders with settings of their own, beginning with the root. Call it again "
+      "with 'next' until that is empty. Example: settings.list() -> {'folders': [{'path': '/scratch', 'copies': 1, "
+      "'write_min': 1, 'block_size': 4096, 'stripe_size': 4194304, 'audit': False, 'trash_seconds': 0}], 'next': ''}",
+      &ServerMethods::list_settings);
 }
 
 Task<Result<rpc::Value>> ServerMethods::add_server(Parameters parameters) {
@@ -98,6 +104,15 @@ Task<Result<rpc::Value>> ServerMethods::replace_server(Parameters parameters) {
   MENDFS_CO_TRY(std::string address, address_in(parameters, 1));
   MENDFS_CO_TRY(const Slot heir, co_await servers_.replace(slot, std::move(address)));
   co_return rpc::Value(heir);
+}
+
+Task<Result<rpc::Value>> ServerMethods::list_settings(Parameters parameters) {
+  InodeNumber after = 0;
+  if (!parameters.empty()) {
+    MENDFS_CO_TRY(after, rpc::as_integer(parameters, 0, "next"));
+  }
+  MENDFS_CO_TRY(const answers::OwnSettingsPage page, co_await list_own_settings(leading_, after));
+  co_return rpc::to_value(page);
 }
 
 Task<Result<rpc::Value>> ServerMethods::set_redundancy(Parameters parameters) {

@@ -29,6 +29,7 @@ class ServerMethods {
   Task<Result<rpc::Value>> keep_server(Parameters parameters);
   Task<Result<rpc::Value>> replace_server(Parameters parameters);
   Task<Result<rpc::Value>> set_redundancy(Parameters parameters);
+  Task<Result<rpc::Value>> list_settings(Parameters parameters);
 
   Leading& leading_;
   ServerKeeper& servers_;

@@ -34,6 +34,27 @@ constexpr std::size_t kMovingCountMax = 64;
 constexpr std::uint64_t kMovingSizeMax = 2u << 20;
 /// A copy takes space before its file gives some free. The last percents are for people.
 constexpr std::uint64_t kSpaceKeptFree = 20;  // one part in so many
+/// Further moved files are not listed in memory. A search finds them later.
+constexpr std::size_t kMovedFilesListedMax = 10'000;
+constexpr std::size_t kInodesSearchedAtOnce = 256;
+
+/// Files lose protection only where an administrator has asked for that, by lowering the folder's settings or by
+/// repeating them. Any user can cause the other migrations, with a move or a restore from the trash.
+bool asks_to_weaken(const std::vector<StorageSetting>& before, const StorageSetting& now) {
+  return std::ranges::any_of(before, [&](const StorageSetting& old) { return old == now || is_weaker(now, old); });
+}
+
+/// Returns the highest number of copies of any folder, or 0 if no file has fewer copies than that.
+Result<std::uint32_t> copies_worth_a_search(Namespace& names) {
+  MENDFS_TRY(const PoolState state, PoolState::read(names));
+  std::uint32_t of_folders = 0;
+  std::uint32_t of_files = UINT32_MAX;
+  for (const auto& [ring, use] : state.rings) {
+    if (!use || use->directories > 0) of_folders = std::max(of_folders, ring.copy_count);
+    if (!use || use->files > 0) of_files = std::min(of_files, ring.copy_count);
+  }
+  return of_files < of_folders ? of_folders : 0;
+}
 
 /// The redundancy, the stripe and the audit are each inherited if the folder has them as its parent had `before`.
 RedundancyKeeper::Wanted inherited(const StorageSetting& own, const std::vector<StorageSetting>& before,
@@ -83,8 +104,93 @@ Task<Result<Progress>> Follower::step() {
     for (const Result<bool>& outcome : outcomes) progress.add(outcome);
     after = folders.rbegin()->first;
   }
+  progress.add(co_await follow_moved_files());
+  progress.has_more = progress.has_more || searched_up_to_.has_value();
   if (!progress.has_more) co_await mover_.rest();
   co_return progress;
+}
+
+void Follower::raise_copies(InodeNumber file) {
+  std::map<InodeNumber, Waiting>& files = folders_[kMovedFiles].files;
+  if (files.size() < page_size(kMovedFilesListedMax))
+    files.try_emplace(file);
+  else
+    is_search_due_ = true;
+}
+
+void Follower::exempt(InodeNumber folder, InodeNumber inode) {
+  const Result<Folders> next = leading_.names.following(folder - 1, 1);
+  if (next.ok() && next->contains(folder)) exempt_[folder][inode] = leading_.names.applied_index();
+}
+
+/// An exemption ends when the folder is set again.
+bool Follower::is_exempt(InodeNumber folder, InodeNumber inode) {
+  const auto inodes = exempt_.find(folder);
+  if (inodes == exempt_.end() || !inodes->second.contains(inode)) return false;
+  const Result<Folders> next = leading_.names.following(folder - 1, 1);
+  return !next.ok() || !next->contains(folder) || next->at(folder).since <= inodes->second.at(inode);
+}
+
+Task<Result<bool>> Follower::follow_moved_files() {
+  co_await retry_files(kMovedFiles);
+  const Result<void> searched = co_await search_moved_files();
+  co_await until_files_are_tried(kMovedFiles);
+  if (!searched.ok()) {
+    searched_up_to_.reset();
+    is_search_due_ = true;
+    co_return searched.error();
+  }
+  for (const auto& [inode, file] : folders_[kMovedFiles].files)
+    if (!file.reason.empty()) co_return Error{ErrorCode::Busy, "a moved file cannot be migrated: " + file.reason};
+  co_return false;
+}
+
+/// Continues the search for about a second, so that other migrations do not wait for all of it.
+Task<Result<void>> Follower::search_moved_files() {
+  if (!searched_up_to_ && !is_search_due_) co_return Result<void>();
+  MENDFS_CO_TRY(const bool are_parents_known, leading_.names.are_names_counted());
+  if (!are_parents_known) co_return Result<void>();
+  if (!searched_up_to_) {
+    searched_up_to_ = 0;
+    is_search_due_ = false;
+  }
+  MENDFS_CO_TRY(const std::uint32_t copies, copies_worth_a_search(leading_.names));
+  const auto is_candidate = [copies](const protocol::Attributes& file) {
+    return S_ISREG(file.mode) && file.link_count > 0 && file.layout.copy_count < copies;
+  };
+  const auto read_page = [&] { return leading_.names.inodes(*searched_up_to_, page_size(kInodesSearchedAtOnce)); };
+  const auto read_parents = [&](const protocol::Attributes& file) {
+    return is_candidate(file) && strongest_parent(file.inode).ok();
+  };
+  for (const Time end = leading_.loop.now() + kFollowEvery; copies > 0;) {
+    if (leading_.loop.now() >= end) co_return Result<void>();
+    co_await turn_for_long(leading_.loop);
+    MENDFS_CO_TRY(const InodePage page, co_await leading_.names.without_blocking(read_page, read_parents));
+    for (const protocol::Attributes& file : page)
+      if (is_candidate(file) && !is_waiting(kMovedFiles, file.inode) && !is_waiting_in_parent(file.inode))
+        co_await begin_file(kMovedFiles, file.inode, std::string());
+    if (page.last == 0) break;
+    searched_up_to_ = page.last;
+  }
+  searched_up_to_.reset();
+  co_return Result<void>();
+}
+
+bool Follower::is_waiting(InodeNumber folder, InodeNumber inode) const {
+  const auto known = folders_.find(folder);
+  return known != folders_.end() && known->second.files.contains(inode);
+}
+
+bool Follower::is_waiting_in_parent(InodeNumber inode) {
+  const Result<InodeNumber> parent = strongest_parent(inode);
+  return parent.ok() && is_waiting(*parent, inode);
+}
+
+Task<void> Follower::retry_files(InodeNumber folder) {
+  const std::map<InodeNumber, Waiting> files = folders_[folder].files;
+  for (const auto& [inode, file] : files)
+    if (leading_.loop.now() >= file.next) co_await begin_file(folder, inode, file.name);
+  co_await until_files_are_tried(folder);
 }
 
 Task<Result<bool>> Follower::follow(InodeNumber folder, FollowingRecord record) {
@@ -93,6 +199,8 @@ Task<Result<bool>> Follower::follow(InodeNumber folder, FollowingRecord record) 
   MENDFS_ASSERT(folders_[folder].moving_count == 0);
   if (folders_[folder].since != since) {
     folders_[folder] = {};
+    const Result<StorageSetting> setting = redundancy_.of(folder);
+    folders_[folder].may_weaken = setting.ok() && asks_to_weaken(record.before, *setting);
     for (bool has_seen_all = false; !has_seen_all;) {
       std::vector<StorageSetting> before = record.before;
       const Result<bool> walked = co_await walk(folder, std::move(before));
@@ -102,16 +210,14 @@ Task<Result<bool>> Follower::follow(InodeNumber folder, FollowingRecord record) 
     }
     folders_[folder].since = since;
   } else {
-    const std::map<InodeNumber, Waiting> files = folders_[folder].files;
-    for (const auto& [inode, file] : files)
-      if (leading_.loop.now() >= file.next) co_await begin_file(folder, inode, file.name);
-    co_await until_files_are_tried(folder);
+    co_await retry_files(folder);
   }
   if (const auto& files = folders_[folder].files; !files.empty())
     co_return Error{ErrorCode::Busy, "a file cannot be migrated: " + files.begin()->second.reason};
   folders_.erase(folder);
   Command::Body body = EndFollowing{.folder = folder, .since = since};
   MENDFS_CO_TRY_VOID(co_await leading_.commit(std::move(body)));
+  exempt_.erase(folder);
   co_return true;
 }
 
@@ -153,7 +259,7 @@ Task<Result<bool>> Follower::walk(InodeNumber folder, std::vector<StorageSetting
 Task<Result<void>> Follower::follow_as_folder(InodeNumber parent, InodeNumber folder,
                                               std::vector<StorageSetting> before) {
   const Result<StorageSetting> present = redundancy_.of(folder);
-  if (!present.ok()) co_return Result<void>();
+  if (!present.ok() || is_exempt(parent, folder)) co_return Result<void>();
   MENDFS_CO_TRY(const StorageSetting wanted, redundancy_.of(parent));
   const RedundancyKeeper::Wanted as_parent = inherited(*present, before, wanted);
   if (as_parent.copy_count || as_parent.stripe_size || as_parent.audit)
@@ -161,15 +267,40 @@ Task<Result<void>> Follower::follow_as_folder(InodeNumber parent, InodeNumber fo
   co_return Result<void>();
 }
 
-bool Follower::is_to_follow(InodeNumber folder, InodeNumber inode) {
-  const Result<StorageSetting> wanted = redundancy_.of(folder);
+std::optional<InodeNumber> Follower::model_for(InodeNumber folder, InodeNumber inode) {
   const Result<StorageSetting> present = redundancy_.of(inode);
-  return wanted.ok() && present.ok() && *present != *wanted && !folders_[folder].linked.contains(inode);
+  if (!present.ok() || folders_[folder].linked.contains(inode)) return std::nullopt;
+  const Result<StorageSetting> own = folder == kMovedFiles ? present : redundancy_.of(folder);
+  if (!own.ok() || (folder != kMovedFiles && *own == *present)) return std::nullopt;
+  // The file may have left the folder, or have a hard link in a folder with more copies.
+  const Result<InodeNumber> strongest = strongest_parent(inode);
+  const Result<StorageSetting> best = strongest.ok() ? redundancy_.of(*strongest) : own;
+  if (!best.ok()) return std::nullopt;
+  const bool is_overruled = best->copy_count > own->copy_count;
+  if (folder == kMovedFiles && !is_overruled) return std::nullopt;
+  const StorageSetting& wanted = is_overruled ? *best : *own;
+  if (wanted == *present) return std::nullopt;
+  if (is_weaker(wanted, *present) && (!folders_[folder].may_weaken || is_exempt(folder, inode))) return std::nullopt;
+  return is_overruled ? *strongest : folder;
+}
+
+/// Of the folders in which the file has a name, returns one with the most copies.
+Result<InodeNumber> Follower::strongest_parent(InodeNumber inode) {
+  MENDFS_TRY(const std::set<InodeNumber> parents, leading_.names.parents(inode));
+  Result<InodeNumber> strongest = Error{ErrorCode::NotFound, "the file is in no folder"};
+  std::uint32_t most = 0;
+  for (const InodeNumber parent : parents) {
+    MENDFS_TRY(const StorageSetting setting, redundancy_.of(parent));
+    if (setting.copy_count <= most) continue;
+    most = setting.copy_count;
+    strongest = parent;
+  }
+  return strongest;
 }
 
 /// Waits until the file can be moved beside those that are, and no longer.
 Task<void> Follower::begin_file(InodeNumber folder, InodeNumber inode, std::string name) {
-  if (!is_to_follow(folder, inode)) {
+  if (!model_for(folder, inode)) {
     folders_[folder].files.erase(inode);
     co_return;
   }
@@ -194,7 +325,8 @@ bool Follower::may_begin(InodeNumber inode, std::uint64_t size) const {
 Task<void> Follower::follow_as_file(InodeNumber folder, InodeNumber inode, std::string name) {
   Result<void> moved = co_await until_safe();
   const Time begun = leading_.loop.now();
-  if (moved.ok() && is_to_follow(folder, inode)) moved = co_await give_setting(folder, inode);
+  const std::optional<InodeNumber> model = model_for(folder, inode);
+  if (moved.ok() && model) moved = co_await give_setting(folder, inode, *model);
   record_attempt(folder, inode, std::move(name), moved, leading_.loop.now() - begun);
   MENDFS_ASSERT(moving_.contains(inode) && folders_[folder].moving_count > 0);
   moving_size_ -= moving_.extract(inode).mapped();
@@ -209,6 +341,8 @@ void Follower::record_attempt(InodeNumber folder, InodeNumber inode, std::string
   // The copy may be gone, too: then the file is still there.
   if (moved.ok() || leading_.names.attributes(inode).code() == ErrorCode::StaleHandle) {
     files.erase(inode);
+    // The file may have been moved again while it was copied.
+    if (model_for(kMovedFiles, inode)) raise_copies(inode);
     return;
   }
   Waiting& file = files[inode];
@@ -223,18 +357,18 @@ Task<void> Follower::until_files_are_tried(InodeNumber folder) {
 }
 
 /// Moves no bytes if only the audit differs.
-Task<Result<void>> Follower::give_setting(InodeNumber folder, InodeNumber inode) {
+Task<Result<void>> Follower::give_setting(InodeNumber folder, InodeNumber inode, InodeNumber model) {
   MENDFS_CO_TRY(const protocol::Attributes file, leading_.names.attributes(inode));
-  MENDFS_CO_TRY(const StorageSetting wanted, redundancy_.of(folder));
+  MENDFS_CO_TRY(const StorageSetting wanted, redundancy_.of(model));
   MENDFS_CO_TRY(StorageSetting present, redundancy_.of(inode));
   if (std::exchange(present.audit, wanted.audit) != wanted.audit) {
     Command::Body body = SetAudit{.file = inode, .audit = wanted.audit};
     MENDFS_CO_TRY_VOID(co_await leading_.commit(std::move(body)));
   }
-  if (present != wanted) MENDFS_CO_TRY_VOID(co_await move(folder, inode));
+  if (present != wanted) MENDFS_CO_TRY_VOID(co_await move(model, inode));
   // The step may go on for hours. It says at its end what still waits.
   job_.set_waiting({});
-  if (file.link_count > 1) folders_[folder].linked.insert(inode);
+  if (file.link_count > 1 && folder != kMovedFiles) folders_[folder].linked.insert(inode);
   co_return Result<void>();
 }
 
@@ -262,19 +396,26 @@ Task<Result<void>> Follower::move(InodeNumber folder, InodeNumber inode) {
   if (!chosen) co_return Error{ErrorCode::NoSpace, "the dataservers have no space for one more copy of it"};
   MENDFS_CO_TRY(const StorageSetting wanted, redundancy_.of(folder));
   MENDFS_CO_TRY_VOID(co_await held_.freeze(inode));
-  MENDFS_CO_TRY_VOID(co_await leave_bytes_to_snapshots(inode));
+  MENDFS_CO_TRY_VOID(co_await leave_bytes_to_snapshots(inode, wanted.copy_count));
   co_return co_await mover_.move(inode, *chosen, wanted.stripe_blocks);
 }
 
+/// Snapshots normally share the migration of a file that has not changed since they were taken. They keep the old bytes
+/// instead if the migration is to fewer copies.
+///
 /// Dataservers record a move under the file's top. A checkpoint may not know an empty one that is newer than a
 /// snapshot, and then its snapshots could not follow the bytes.
-Task<Result<void>> Follower::leave_bytes_to_snapshots(InodeNumber inode) {
+Task<Result<void>> Follower::leave_bytes_to_snapshots(InodeNumber inode, std::uint32_t copy_count) {
   MENDFS_CO_TRY(const InodeRecord file, leading_.names.record(inode));
   MENDFS_CO_TRY(const bool is_shared, leading_.names.shares_bytes(inode));
-  if (!file.layering.is_frozen || !is_shared) co_return Result<void>();
-  MENDFS_CO_TRY(const auto oldest, leading_.names.snapshots(0, 1));
-  if (oldest.empty() || oldest.begin()->first > file.attributes.data()) co_return Result<void>();
-  rare_branch<"migration: an empty top is newer than a snapshot">();
+  if (!is_shared) co_return Result<void>();
+  MENDFS_CO_TRY(const StorageSetting present, redundancy_.of(inode));
+  if (copy_count >= present.copy_count) {
+    if (!file.layering.is_frozen) co_return Result<void>();
+    MENDFS_CO_TRY(const auto oldest, leading_.names.snapshots(0, 1));
+    if (oldest.empty() || oldest.begin()->first > file.attributes.data()) co_return Result<void>();
+    rare_branch<"migration: an empty top is newer than a snapshot">();
+  }
   Command::Body body = ThawFile{inode};
   co_return co_await leading_.commit(std::move(body));
 }
@@ -298,13 +439,14 @@ Task<Result<Follower::Left>> Follower::left_in(InodeNumber folder) {
   Left left;
   const Result<std::string> top = leading_.names.path_of(folder);
   if (!top.ok()) co_return left;  // a file
+  std::set<InodeNumber> unfinished;
   for (InodeNumber after = 0;;) {
     MENDFS_CO_TRY(const Folders folders, leading_.names.following(after, page_size(kFoldersAtOnce)));
-    if (folders.empty()) co_return left;
+    if (folders.empty()) break;
     for (const auto& [inode, record] : folders) {
       const Result<std::string> path = leading_.names.path_of(inode);
       if (!path.ok() || !(*path + "/").starts_with(*top + "/")) continue;
-      ++left.folder_count;
+      unfinished.insert(inode);
       const auto known = folders_.find(inode);
       if (known == folders_.end()) continue;
       for (const auto& [number, file] : known->second.files)
@@ -313,6 +455,18 @@ Task<Result<Follower::Left>> Follower::left_in(InodeNumber folder) {
     after = folders.rbegin()->first;
     co_await turn_for_long(leading_.loop);
   }
+  const std::map<InodeNumber, Waiting> moved = folders_[kMovedFiles].files;
+  for (const auto& [inode, file] : moved) {
+    co_await turn_for_long(leading_.loop);
+    const Result<InodeRecord> record = leading_.names.record(inode);
+    if (!record.ok() || record->parent == 0 || is_waiting(record->parent, inode)) continue;
+    const Result<std::string> path = leading_.names.path_of(record->parent);
+    if (!path.ok() || !(*path + "/").starts_with(*top + "/")) continue;
+    unfinished.insert(record->parent);
+    if (!file.reason.empty()) left.files.push_back({*path + "/" + record->name, file.reason});
+  }
+  left.folder_count = unfinished.size();
+  co_return left;
 }
 
 }  // namespace mendfs::metaserver

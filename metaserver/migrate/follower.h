@@ -2,10 +2,14 @@
 // many at once, and folders that were set as it was. Loop thread only.
 //
 // Which folders are left is in the metadata (FollowingRecord), so the next metaserver that leads goes on with them.
+//
+// A file that is moved into a folder with more copies is migrated too (move_gate.h). The list of such files is kept in
+// memory only: a new leader finds them again by comparing each file with its folders.
 #pragma once
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -29,6 +33,12 @@ class Follower {
 
   /// Once clients may ask: it is one of them.
   void start() { scope_.spawn(begin()); }
+
+  /// Migrates the file if one of its folders has more copies than the file has.
+  void raise_copies(InodeNumber file);
+  /// The file or folder was just moved into `folder`, which has weaker settings. A migration that is already under way
+  /// there leaves it unchanged.
+  void exempt(InodeNumber folder, InodeNumber inode);
 
   /// What is still kept as it was set before.
   struct Left {
@@ -56,7 +66,10 @@ class Follower {
     std::size_t moving_count = 0;
     /// Those with several names that have followed. Another folder may want them otherwise, and take them back.
     std::set<InodeNumber> linked;
+    bool may_weaken = false;  // files with stronger settings than the folder are migrated too
   };
+  /// The entry of `folders_` for the files of raise_copies(). No inode has this number.
+  static constexpr InodeNumber kMovedFiles = 0;
 
   Task<Result<Progress>> step();
   Task<void> begin();
@@ -65,16 +78,24 @@ class Follower {
   /// Answers false if so much has changed meanwhile that it may have missed a renamed file.
   Task<Result<bool>> walk(InodeNumber folder, std::vector<StorageSetting> before);
   Task<Result<void>> follow_as_folder(InodeNumber parent, InodeNumber folder, std::vector<StorageSetting> before);
-  bool is_to_follow(InodeNumber folder, InodeNumber inode);
+  Task<Result<bool>> follow_moved_files();
+  Task<Result<void>> search_moved_files();
+  Task<void> retry_files(InodeNumber folder);
+  bool is_waiting(InodeNumber folder, InodeNumber inode) const;
+  bool is_waiting_in_parent(InodeNumber inode);
+  bool is_exempt(InodeNumber folder, InodeNumber inode);
+  /// Returns the folder whose settings the file is to get, or nothing if the file stays as it is.
+  std::optional<InodeNumber> model_for(InodeNumber folder, InodeNumber inode);
+  Result<InodeNumber> strongest_parent(InodeNumber inode);
   Task<void> begin_file(InodeNumber folder, InodeNumber inode, std::string name);
   bool may_begin(InodeNumber inode, std::uint64_t size) const;
   Task<void> follow_as_file(InodeNumber folder, InodeNumber inode, std::string name);
   void record_attempt(InodeNumber folder, InodeNumber inode, std::string name, const Result<void>& moved,
                       Duration taken);
   Task<void> until_files_are_tried(InodeNumber folder);
-  Task<Result<void>> give_setting(InodeNumber folder, InodeNumber inode);
+  Task<Result<void>> give_setting(InodeNumber folder, InodeNumber inode, InodeNumber model);
   Task<Result<void>> move(InodeNumber folder, InodeNumber inode);
-  Task<Result<void>> leave_bytes_to_snapshots(InodeNumber inode);
+  Task<Result<void>> leave_bytes_to_snapshots(InodeNumber inode, std::uint32_t copy_count);
   Task<Result<void>> until_safe();
 
   Leading& leading_;
@@ -86,6 +107,10 @@ class Follower {
   std::map<InodeNumber, Folder> folders_;        // those that are being gone through, or have files that wait
   std::map<InodeNumber, std::uint64_t> moving_;  // files, with their sizes
   std::uint64_t moving_size_ = 0;
+  /// By folder: the inodes of exempt(), each with the log index of its move.
+  std::map<InodeNumber, std::map<InodeNumber, std::uint64_t>> exempt_;
+  std::optional<InodeNumber> searched_up_to_;  // set while the search for moved files is under way
+  bool is_search_due_ = true;                  // some moved files may be missing from `folders_`
   bool has_begun_ = false;
   Places turns_;  // one folder at a time reads a page of its names, or begins with a file
   Signal moved_;

@@ -41,6 +41,24 @@ Result<bool> Namespace::are_names_counted() {
 
 Result<FolderRecord> Namespace::folder(InodeNumber directory) { return load_folder(state_, directory); }
 
+Result<std::vector<InodeNumber>> Namespace::directories(InodeNumber after, std::size_t count_max) {
+  std::vector<InodeNumber> found;
+  // The sums of the trash are stored behind all directories, under numbers that are no inodes.
+  const std::string end = keys::folder(kTrashedSnapshotFiles);
+  if (after >= kTrashedSnapshotFiles) return found;
+  MENDFS_TRY_VOID(state_.scan(keys::folder(after + 1), end, [&](std::string_view key, std::string_view) {
+    found.push_back(keys::big_endian_at(key, 1));
+    return found.size() < count_max;
+  }));
+  return found;
+}
+
+Result<std::set<InodeNumber>> Namespace::parents(InodeNumber file) {
+  MENDFS_TRY(const InodeRecord found, load_inode(state_, file));
+  if (found.is_orphan() || found.parent == 0) return std::set<InodeNumber>();
+  return directories_of(state_, found);
+}
+
 Result<std::vector<Ancestor>> Namespace::ancestors(InodeNumber inode) {
   MENDFS_TRY(const InodeRecord found, load_inode(state_, inode));
   return ancestors_of(state_, found);

@@ -243,6 +243,11 @@ class Namespace {
   Result<bool> are_names_counted();
   /// Also of kTrashedFiles and the two like it.
   Result<FolderRecord> folder(InodeNumber directory);
+  /// Returns up to `count_max` directories above `after`, in order. Deleted ones may be among them, and the root may be
+  /// missing. Requires: are_names_counted().
+  Result<std::vector<InodeNumber>> directories(InodeNumber after, std::size_t count_max);
+  /// Returns the directories in which a file has a name. It is empty for a deleted file.
+  Result<std::set<InodeNumber>> parents(InodeNumber file);
   /// As ancestors_of().
   Result<std::vector<Ancestor>> ancestors(InodeNumber inode);
   /// The directories whose quotas limit a file, or what is in a directory. The nearest first.

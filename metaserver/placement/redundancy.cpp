@@ -59,6 +59,10 @@ std::string survival_text(const char* unit, std::size_t for_reading, std::size_t
 
 }  // namespace
 
+bool is_weaker(const Redundancy& one, const Redundancy& other) {
+  return std::pair(one.copy_count, one.write_min) < std::pair(other.copy_count, other.write_min);
+}
+
 Result<Protection> RedundancyKeeper::protection_by(const Redundancy& redundancy) {
   MENDFS_TRY(const SharedRing ring, leading_.map.state());
   const Topology topology(*ring);
@@ -104,6 +108,11 @@ Task<Result<StorageSetting>> RedundancyKeeper::set(InodeNumber folder, Wanted wa
                                      .audit = next.audit};
   const Result<Outcome> outcome = co_await leading_.submitter.submit_durable(std::move(body));
   MENDFS_CO_TRY_VOID(refusal_of(outcome));
+  // An empty folder has nothing to migrate. A pending migration would catch what is created or moved there next.
+  if (const Result<InodeRecord> now = leading_.names.record(folder); now.ok() && now->entry_count == 0) {
+    body = EndFollowing{.folder = folder, .since = outcome->index};
+    (void)co_await leading_.commit(std::move(body));  // If this fails, the Follower ends the migration.
+  }
   std::vector<InodeNumber> changed(1, folder);
   co_await leading_.feed.until_seen(outcome->index, SessionId{}, std::move(changed));
   co_return next;

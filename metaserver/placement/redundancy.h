@@ -19,6 +19,9 @@ struct Protection {
   std::string warning;   // the risk, if there are more copies than hosts
 };
 
+/// Returns true if `one` has fewer copies than `other`, or as many copies and a lower write minimum.
+bool is_weaker(const Redundancy& one, const Redundancy& other);
+
 class RedundancyKeeper {
  public:
   /// `copies_mutex`: that of the ServerKeeper.

@@ -7,6 +7,7 @@
 
 #include "metaserver/rescue/rescue_plan.h"
 #include "protocol/common/timing.h"
+#include "rpc/arguments.h"
 
 namespace mendfs::metaserver {
 namespace {
@@ -33,6 +34,35 @@ RescueCopier::RescueCopier(Leading& leading, SlotCalls& calls, const RestoreGate
       clock_(clock),
       held_for_(held_for),
       job_(leading.jobs, {.name = "rescue", .every = kSendChangesEvery}, [this] { return step(); }) {}
+
+void RescueCopier::add_to(rpc::MethodTable& methods) {
+  methods.add({.name = "checkpoint.needs_backup",
+               .signature = "b:ssss",
+               .help = "checkpoint.needs_backup(cluster, epoch, start, index): asked by a dataserver that has left. "
+                       "Whether its automatic metadata backup, which ends with this change, may still be needed. "
+                       "Example: checkpoint.needs_backup('5f0c...', '3', '91ab...', '4711') -> False",
+               .handler = [this](std::vector<rpc::Value> parameters) { return needs_copy(std::move(parameters)); }});
+}
+
+Task<Result<rpc::Value>> RescueCopier::needs_copy(std::vector<rpc::Value> parameters) {
+  std::vector<protocol::RescueCopy> copy(1);
+  protocol::ChangeMark& end = copy.front().end;
+  MENDFS_CO_TRY(const std::string cluster, rpc::as_text(parameters, 0, "cluster"));
+  MENDFS_CO_TRY(end.epoch, rpc::as_integer(parameters, 1, "epoch"));
+  MENDFS_CO_TRY(const std::string start, rpc::as_text(parameters, 2, "start"));
+  MENDFS_CO_TRY(end.index, rpc::as_integer(parameters, 3, "index"));
+  MENDFS_CO_TRY(const SharedRing ring, leading_.map.state());
+  if (!ring || to_string(ring->cluster.cluster) != cluster)
+    co_return Error{ErrorCode::Refused, "this metaserver does not serve the filesystem of that backup"};
+  const bool is_replaced = std::ranges::any_of(senders_, [&](const auto& one) {
+    return !ring->leaving.contains(one.first) && is_current(one.first) && counts_as_safe(one.first);
+  });
+  if (!is_replaced || leading_.read_only.is_on() || end.epoch > leading_.incarnation.epoch) co_return rpc::Value(true);
+  MENDFS_CO_TRY(const std::optional<Uuid> known_start, leading_.names.start_of(end.epoch));
+  MENDFS_CO_TRY(const bool is_kept, leading_.names.has_kept(end.index, end.epoch));
+  const bool is_undone = !is_kept || !known_start || to_string(*known_start) != start;
+  co_return rpc::Value(is_undone && end.epoch >= given_up_below(copy));
+}
 
 Task<Result<Progress>> RescueCopier::step() {
   MENDFS_CO_TRY(const SharedRing ring, leading_.map.state());
@@ -76,7 +106,7 @@ Task<Result<Progress>> RescueCopier::step() {
       orders.is_surplus = !chosen.contains(slot) && may_go;
     }
     // A copy that is given up may take the room that a new one needs.
-    if (are_all_current || !sender.trouble().empty()) orders.given_up_below = given_up_below(sender);
+    if (are_all_current || !sender.trouble().empty()) orders.given_up_below = given_up_below(sender.copies());
     if (ring->leaving.contains(slot) && !ring->holders().contains(slot) && does_current_copy_stay(slot) &&
         why_to_stay(slot).empty()) {
       orders.is_surplus = true;
@@ -136,7 +166,8 @@ std::optional<protocol::RescueCopy> RescueCopier::newest_undone() const {
   std::optional<protocol::RescueCopy> best;
   for (const auto& [slot, sender] : senders_)
     for (const protocol::RescueCopy& copy : sender.undone())
-      if (!copy.is_damaged && copy.end.epoch >= given_up_below(sender) && (!best || is_better_copy(copy, *best)))
+      if (!copy.is_damaged && copy.end.epoch >= given_up_below(sender.copies()) &&
+          (!best || is_better_copy(copy, *best)))
         best = copy;
   return best;
 }
@@ -144,7 +175,7 @@ std::optional<protocol::RescueCopy> RescueCopier::newest_undone() const {
 bool RescueCopier::may_leave(Slot slot) const {
   const auto found = senders_.find(slot);
   const bool has_copies = found != senders_.end() && (!found->second.copies().empty() || found->second.is_exporting());
-  return why_to_stay(slot).empty() && !(has_copies && answers(slot) && does_current_copy_stay(slot));
+  return why_to_stay(slot).empty() && !(has_copies && answers(slot));
 }
 
 std::string RescueCopier::why_to_stay(Slot slot) const {
@@ -166,7 +197,7 @@ std::string RescueCopier::why_to_stay(Slot slot) const {
         return !its.is_damaged && its.end.start == copy.end.start && its.end.index >= copy.end.index;
       });
     };
-    if (copy.end.epoch < given_up_below(found->second) || one_that_stays(has_as_much)) continue;
+    if (copy.end.epoch < given_up_below(found->second.copies()) || one_that_stays(has_as_much)) continue;
     if (gate_.is_closed())
       return "it has the last rescue copy from before a restore, which stays for 7 days or until `mend checkpoint "
              "accept`";
@@ -177,6 +208,9 @@ std::string RescueCopier::why_to_stay(Slot slot) const {
   const bool catches_up = answers(slot) && found->second.is_usable() && found->second.live();
   if ((is_current(slot) || catches_up) && !does_current_copy_stay(slot))
     return "it has the only current rescue copy, and no other disk has taken one";
+  if (answers(slot) && !found->second.copies().empty() && !does_current_copy_stay(slot))
+    return "its automatic metadata backup holds the users' secret keys, and is deleted only when another disk has a "
+           "current one";
   return {};
 }
 
@@ -209,11 +243,11 @@ std::set<Slot> RescueCopier::choose(const RingState& ring) const {
 }
 
 /// Changes are undone by a restore. Or by an old directory that was put back, which the dataservers may not notice.
-std::uint64_t RescueCopier::given_up_below(const RescueSender& sender) const {
-  if (sender.copies().empty() || gate_.is_closed()) return 0;
+std::uint64_t RescueCopier::given_up_below(const std::vector<protocol::RescueCopy>& copies) const {
+  if (copies.empty() || gate_.is_closed()) return 0;
   const Result<AcceptedLoss> accepted = leading_.names.accepted_loss();
   std::uint64_t below = std::max<std::uint64_t>(accepted.ok() ? accepted->epoch : 0, 1);
-  for (const protocol::RescueCopy& copy : sender.copies()) {
+  for (const protocol::RescueCopy& copy : copies) {
     const std::uint64_t next = copy.end.epoch + 1;
     if (next <= leading_.incarnation.epoch && clock_.age(Series::Epochs, next) >= held_for_)
       below = std::max(below, next);

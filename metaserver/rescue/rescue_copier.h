@@ -6,11 +6,13 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "answers/cluster_status.h"
 #include "metaserver/commit/restore_gate.h"
 #include "metaserver/commit/running_clock.h"
 #include "metaserver/rescue/rescue_sender.h"
+#include "rpc/method_table.h"
 
 namespace mendfs::metaserver {
 
@@ -20,12 +22,14 @@ class RescueCopier {
   RescueCopier(Leading& leading, SlotCalls& calls, const RestoreGate& gate, const RunningClock& clock,
                Duration held_for);
 
+  void add_to(rpc::MethodTable& methods);
+
   /// Nothing below level 18, or without a filesystem.
   std::optional<answers::RescueStatus> status() const;
   /// The newest sound copy that is kept for changes which this metadata lacks.
   std::optional<protocol::RescueCopy> newest_undone() const;
   /// A drained dataserver may leave once its copies are deleted, as they have the users' secrets. It leaves with them
-  /// if it is silent or no other has a current copy, unless one of them is known to be needed.
+  /// only if it is silent, and none of them is known to be needed. When it runs again, it asks whether to delete them.
   bool may_leave(Slot slot) const;
   /// Sends the last changes without the usual pause. Returns whether some are still on their way.
   bool hurry();
@@ -38,13 +42,14 @@ class RescueCopier {
   bool is_frail(Slot slot) const;
   bool is_as_current(Slot slot, Slot other) const;
   bool counts_as_safe(Slot slot) const;
-  /// If not, even an outdated copy of a drained dataserver may be the best one. So it leaves with that.
+  /// If not, even an outdated copy of a drained dataserver may be the best one. So it has to wait.
   bool does_current_copy_stay(Slot leaver) const;
   bool knows_copies() const;
   /// Why the copies of a drained dataserver must not go yet, or empty.
   std::string why_to_stay(Slot slot) const;
   std::set<Slot> choose(const RingState& ring) const;
-  std::uint64_t given_up_below(const RescueSender& sender) const;
+  std::uint64_t given_up_below(const std::vector<protocol::RescueCopy>& copies) const;
+  Task<Result<rpc::Value>> needs_copy(std::vector<rpc::Value> parameters);
 
   Leading& leading_;
   SlotCalls& calls_;

@@ -71,6 +71,7 @@ struct LeaderService::Parts {
         census(leading, gate, calls, options.plan.census),
         mover(leading, cuts, sessions),
         follower(leading, held, space, sessions, redundancy, mover),
+        moves(leading, redundancy, follower),
         settler(leading, calls),
         merger(leading, cuts, sessions),
         layers(leading, gate, calls, sessions, settler, merger),
@@ -82,7 +83,8 @@ struct LeaderService::Parts {
         mounts(leading, gate, heartbeats, lists, creator, space, locks, sessions),
         paths(leading),
         health(leading, gate, options.plan, holders, snapshot_space, rescue),
-        fs_methods(leading, held, lists, cuts, locks, sessions, delegations, truncates, redundancy, clones, mounts),
+        fs_methods(leading, held, lists, cuts, locks, sessions, delegations, truncates, redundancy, clones, moves,
+                   mounts),
         folder_methods(leading, delegations, snapshot_answers),
         name_methods(leading, delegations),
         admin_methods(leading, calls, cuts, sessions, health),
@@ -115,6 +117,7 @@ struct LeaderService::Parts {
     lock_methods.add_to(methods);
     paths.add_to(methods);
     census.add_to(methods);
+    rescue.add_to(methods);
   }
 
   Leading leading;
@@ -146,6 +149,7 @@ struct LeaderService::Parts {
   CensusKeeper census;
   FileMover mover;
   Follower follower;
+  MoveGate moves;
   LayerSettler settler;
   FileMover merger;
   LayerKeeper layers;

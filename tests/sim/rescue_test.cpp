@@ -690,6 +690,22 @@ TEST_CASE_METHOD(Undone, "a dataserver that has left while silent keeps its resc
   CHECK(run(world, find_path(*filesystem, "/folder")).ok());
 }
 
+TEST_CASE_METHOD(Lab, "a dataserver that has left while silent deletes its backup once another is current",
+                 "[rescue]") {
+  cluster.data(0).kill();
+  refuse_copies(1);
+  refuse_copies(2);
+  REQUIRE(run(world, make_path(*filesystem, "/late", S_IFDIR | 0755)).ok());
+  world.run_for(10s);
+  REQUIRE(ask("ring.drain_server", {rpc::Value(0)}).ok());
+  REQUIRE(world.run_until([&] { return cluster.store(1)->superblock().addresses[0].empty(); }, kSettlesWithin));
+  cluster.start(cluster.data(0));
+  world.run_for(20s);
+  CHECK(files_on(0, ".export").size() == 1);
+  cluster.data(1).disk().set_fault({});
+  CHECK(world.run_until([&] { return files_on(0, "").empty(); }, kSettlesWithin));
+}
+
 TEST_CASE("the leader deletes an undone rescue copy of a drained dataserver if another one stays", "[rescue]") {
   Undone lab(std::vector<Slot>{0});
   CHECK(lab.cluster.store(3)->superblock().addresses[0].empty());
@@ -867,7 +883,8 @@ TEST_CASE_METHOD(Lab, "a drain waits while it would take the only current rescue
     refuse_copies(0);
     put("/late");
     world.run_for(kPromised);
-    CHECK(world.run_until(has_left, kSettlesWithin));
+    CHECK_FALSE(world.run_until(has_left, 1min));
+    CHECK_THAT(all_advice(), Contains("holds the users' secret keys"));
     CHECK(missing_after_rescue() == Names{"/late"});
   }
 }

@@ -294,21 +294,22 @@ class Copies(WithGateway):
                            "each interface has the files of both")
         eventually(lambda: self.upload(two, "a") == 200, "uploads go on")
 
-    def test_a_folder_that_was_there_is_set_once(self):
-        folder = self.mnt / "files"
-        folder.mkdir()
-        (folder / "old").write_bytes(b"old")
+    def settings_of(self, path):
+        return [int(os.getxattr(self.mnt / path, f"user.mendfs.{name}")) for name in ("copies", "write_min")]
 
-        def copies(name):
-            return os.getxattr(folder / name, "user.mendfs.copies")
-        self.assertEqual((copies("old"), self.upload("/files", "a"), self.put_key("k")), (b"2", 200, 200))
-        self.assertEqual((copies("a"), copies(".keys/k")), (b"3", b"3"))
-        eventually(lambda: copies("old") == b"3", "the files that were there follow")
-        for setting in ("copies", "write_min"):
-            os.setxattr(folder, f"user.mendfs.{setting}", b"2")
-        self.gateway.kill()
-        self.gateway.start()
-        self.assertEqual((self.upload("/files", "b"), copies("b")), (200, b"2"))
+    def test_an_upload_leaves_the_settings_of_an_existing_folder(self):
+        self.system.metaserver.rpc.ns.set_redundancy("/", 3, 2, 4096)
+        (self.mnt / "files").mkdir()
+        self.assertEqual((self.upload("/files", "a"), self.put_key("k")), (200, 200))
+        for path in ("files", "files/a", "files/.keys/k"):
+            self.assertEqual(self.settings_of(path), [3, 2], path)
+
+    def test_the_keys_keep_their_write_minimum_in_a_new_folder(self):
+        settings = self.system.metaserver.rpc.ns.set_redundancy
+        settings("/", 3, 2, 4096)
+        self.assertEqual(self.put_key("k"), 200)
+        eventually(lambda: settings("/", 0, 0, 0)["following"] == 0, "no migration is left")
+        self.assertEqual([self.settings_of(path) for path in ("files", "files/.keys/k")], [[3, 1], [3, 2]])
 
     def test_a_refused_upload_leaves_nothing_to_wait_for(self):
         self.assertEqual((self.upload("/files", "a"), self.upload("/api/files", "b"), self.put_key("k")), (200, 200, 200))

@@ -2,6 +2,7 @@
 
 #include <catch2/catch.hpp>
 
+#include "base/page_size.h"
 #include "tests/members.h"
 #include "tests/unit/metaserver/service/cluster.h"
 
@@ -41,6 +42,22 @@ class FollowerFixture {
     request.parent = parent;
     request.name = name;
     REQUIRE(cluster->call(request).ok());
+  }
+  protocol::RenameRequest renaming(InodeNumber parent, const std::string& name, InodeNumber new_parent) {
+    protocol::RenameRequest request;
+    request.call = {.session = kSessionA, .sequence = ++sequence_, .answered_below = 0};
+    request.parent = parent;
+    request.name = request.new_name = name;
+    request.new_parent = new_parent;
+    return request;
+  }
+  void move(InodeNumber parent, const std::string& name, InodeNumber new_parent) {
+    REQUIRE(cluster->call(renaming(parent, name, new_parent)).ok());
+  }
+  InodeNumber folder_with(const std::string& name, std::uint32_t copies) {
+    const InodeNumber made = folder(kRootInode, name);
+    set("/" + name, copies);
+    return made;
   }
   std::uint32_t copies_of(InodeNumber inode) {
     protocol::GetAttributesRequest request;
@@ -103,23 +120,86 @@ TEST_CASE_METHOD(FollowerFixture, "a file that is open for writing is named, and
   CHECK(copies_of(busy) == 3);
 }
 
-TEST_CASE_METHOD(FollowerFixture, "setting a folder as it is has files follow that came from elsewhere", "[follower]") {
-  folder(kRootInode, "top");
-  set("/top", 3);
+TEST_CASE_METHOD(FollowerFixture, "a move never lowers copies, but setting the folder again does", "[follower]") {
+  const InodeNumber one = folder(kRootInode, "one");
+  const InodeNumber old = file(one, "old");
+  const std::vector<InodeNumber> moved{file(kRootInode, "f"), folder(kRootInode, "d")};
+  set("/one", 1);
+  SECTION("while the folder is being migrated") {}
+  SECTION("afterwards") { REQUIRE(has_followed("/")); }
+  for (const char* name : {"f", "d"}) move(kRootInode, name, one);
   REQUIRE(has_followed("/"));
-  const InodeNumber moved = file(kRootInode, "f");
-  protocol::RenameRequest request;
-  request.call = {.session = kSessionA, .sequence = 1000, .answered_below = 0};
-  request.parent = kRootInode;
-  request.name = "f";
-  request.new_parent = cluster->lookup(kSessionA, "top").reply.inode;
-  request.new_name = "f";
+  CHECK(copies_of(old) == 1);
+  for (const InodeNumber inode : moved) CHECK(copies_of(inode) == 2);
+  set("/one", 1);
+  REQUIRE(has_followed("/"));
+  CHECK(copies_of(moved[0]) == 1);
+}
+
+TEST_CASE_METHOD(FollowerFixture, "a moved folder gets more copies, and its files lose none", "[follower]") {
+  const InodeNumber one = folder_with("one", 1);
+  const InodeNumber three = folder_with("three", 3);
+  const InodeNumber tree = folder(one, "tree");
+  const InodeNumber deep = file(folder(tree, "sub"), "f");
+  const InodeNumber precious = file(three, "f");
+  move(three, "f", tree);
+  move(one, "tree", kRootInode);
+  CHECK(copies_of(tree) == 2);
+  REQUIRE(has_followed("/"));
+  CHECK(copies_of(deep) == 2);
+  CHECK(copies_of(precious) == 3);
+}
+
+TEST_CASE_METHOD(FollowerFixture, "only a move that succeeds and leaves its parent changes a folder", "[follower]") {
+  const InodeNumber one = folder_with("one", 1);
+  const InodeNumber three = folder_with("three", 3);
+  file(folder(three, "one"), "in the way");
+  protocol::RenameRequest request = renaming(kRootInode, "one", three);
+  CHECK(cluster->call(request).meta.code == ErrorCode::NotEmpty);
+  request = renaming(kRootInode, "one", kRootInode);
+  request.new_name = "scratch";
   REQUIRE(cluster->call(request).ok());
-  REQUIRE(has_followed("/"));
-  CHECK(copies_of(moved) == 2);
-  set("/top", 3);
-  REQUIRE(has_followed("/"));
+  CHECK(copies_of(one) == 1);
+
+  request = renaming(three, "one", kRootInode);
+  request.new_name = "scratch";
+  request.exchange = true;
+  REQUIRE(cluster->call(request).ok());
+  CHECK(copies_of(one) == 3);
+}
+
+TEST_CASE_METHOD(FollowerFixture, "a new leader finds the moved files that still lack copies", "[follower]") {
+  const InodeNumber three = folder_with("three", 3);
+  const InodeNumber moved = file(kRootInode, "f");
+  const InodeNumber linked = file(kRootInode, "g");
+  const InodeNumber unmoved = file(kRootInode, "h");
+  cluster->kill_node(3);
+  cluster->live(kSessionA, 3s);
+  move(kRootInode, "f", three);
+  link(linked, three, "g");
+  cluster->live(kSessionA, 3s);
+  REQUIRE(copies_of(moved) == 2);
+  cluster->kill_server();
+  cluster->start_node(3);
+  REQUIRE(cluster->start_server().ok());
+  cluster->live(kSessionA, 30s);
   CHECK(copies_of(moved) == 3);
+  CHECK(copies_of(linked) == 3);
+  CHECK(copies_of(unmoved) == 2);
+}
+
+TEST_CASE_METHOD(FollowerFixture, "more files are moved than the leader lists in memory", "[follower]") {
+  const InodeNumber three = folder_with("three", 3);
+  cluster->live(kSessionA, 3s);
+  std::vector<InodeNumber> moved;
+  const std::uint64_t usual = std::exchange(page_size_max, 3);
+  for (int i = 0; i < 10; ++i) {
+    moved.push_back(file(kRootInode, std::to_string(i)));
+    CHECK(cluster->call(renaming(kRootInode, std::to_string(i), three)).ok());
+  }
+  cluster->live(kSessionA, 10s);
+  page_size_max = usual;
+  for (const InodeNumber inode : moved) CHECK(copies_of(inode) == 3);
 }
 
 TEST_CASE_METHOD(FollowerFixture, "two folders that want one file otherwise do not pass it to and fro", "[follower]") {
@@ -130,7 +210,7 @@ TEST_CASE_METHOD(FollowerFixture, "two folders that want one file otherwise do n
   set("/one", 1);
   set("/three", 3);
   REQUIRE(has_followed("/"));
-  CHECK(copies_of(shared) != 2);
+  CHECK(copies_of(shared) == 3);
 }
 
 TEST_CASE_METHOD(FollowerFixture, "nothing is moved while a dataserver does not answer, and a new start goes on",

@@ -1,0 +1,45 @@
+// Renames and hard links pass through here. A file or folder that arrives in a folder with more copies is migrated to
+// that folder's settings. A move never lowers copies. Loop thread only.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "env/future.h"
+#include "env/mutex.h"
+#include "env/task.h"
+#include "metaserver/cluster/leading.h"
+#include "metaserver/migrate/follower.h"
+#include "metaserver/placement/redundancy.h"
+
+namespace mendfs::metaserver {
+
+class MoveGate {
+ public:
+  MoveGate(Leading& leading, RedundancyKeeper& redundancy, Follower& follower)
+      : leading_(leading), redundancy_(redundancy), follower_(follower), raising_(leading.loop) {}
+
+  /// Works like Submitter::submit(). A moved folder has its new settings durably before the answer. Pass a repeated
+  /// request with its `known` outcome: the previous leader may have stopped before it changed the settings.
+  Task<Result<Outcome>> submit(Command::Body request, std::optional<Outcome> known);
+
+ private:
+  struct Arrival {
+    InodeNumber folder = 0;
+    std::string name;
+  };
+  static std::vector<Arrival> arrivals_of(const Command::Body& request);
+
+  Task<void> carry_out(Command::Body request, std::optional<Outcome> known, Promise<Result<Outcome>> answer);
+  Task<Result<void>> adapt(Arrival arrival);
+  Task<Result<void>> raise_folder(InodeNumber folder, InodeNumber parent);
+
+  Leading& leading_;
+  RedundancyKeeper& redundancy_;
+  Follower& follower_;
+  Mutex raising_;
+  Scope scope_;  // last: its coroutines use all of the above
+};
+
+}  // namespace mendfs::metaserver
