@@ -170,7 +170,9 @@ void Filesystem::Parts::on_recalls(const std::vector<protocol::Recall>& recalls)
   recall_count += recalls.size();
   std::vector<InodeNumber> sizes;
   for (const auto& [inode, right] : recalls) {
-    if (right == protocol::Right::Size) sizes.push_back(inode);
+    // The recall may have overtaken the answer to an open, whose write mark must stay. The metaserver asks again.
+    const bool is_being_opened = inodes.find(inode) == nullptr && handles.is_open(inode);
+    if (right == protocol::Right::Size && !is_being_opened) sizes.push_back(inode);
     if (right == protocol::Right::Append) appends.recall(inode);
     if (right == protocol::Right::Locks) lock_decider.recall(inode);
   }
@@ -189,7 +191,9 @@ void Filesystem::Parts::on_loss(const File& file, const Error& error) {
   rollback.begin(file);
   const bool is_for_user = error.code == ErrorCode::NoSpace || error.code == ErrorCode::FileTooBig ||
                            error.code == ErrorCode::StaleHandle || error.code == ErrorCode::ReadOnly;
-  handles.record_loss(file, Error{is_for_user ? error.code : ErrorCode::Io, error.message});
+  const Error loss{is_for_user ? error.code : ErrorCode::Io, error.message};
+  handles.record_loss(file, loss);
+  if (error.code != ErrorCode::StaleHandle) io.record_given_up(loss);
   if (error.code == ErrorCode::StaleHandle && file->use().handle_count == 0) return;  // deleted, and nobody looks
   log.error("write lost file={} name=\"{}\" error={} reason=\"{}\"", file->inode, inodes.name_of(file->inode),
             to_string(error.code), error.message);

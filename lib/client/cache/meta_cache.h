@@ -67,6 +67,8 @@ class MetaCache {
   /// Changes may go unheard: drops everything and keeps nothing until begin().
   void reset();
   bool is_kept_true() const { return is_kept_true_; }
+  /// Whether the changes of other mounts, at this moment, wait until this mount has heard of them.
+  bool hears_changes() const { return is_kept_true_ && hooks_.now() < trusted_until_; }
   /// Something unknown was changed at log entry `index`.
   void forget_before(std::uint64_t index);
 

@@ -5,9 +5,11 @@
 #include <algorithm>
 #include <chrono>
 #include <optional>
+#include <set>
 #include <utility>
 #include <vector>
 
+#include "block/placement.h"
 #include "client/base/errors.h"
 #include "protocol/common/timing.h"
 #include "protocol/meta/mode.h"
@@ -24,6 +26,21 @@ Result<void> all_succeeded(const std::vector<Result<void>>& results) {
   for (const Result<void>& result : results)
     if (!result) return result;
   return {};
+}
+
+std::set<Range> ranges_with_bytes(const OpenFile& file) {
+  const Layout& layout = file.layout();
+  std::set<Range> ranges;
+  for (const BlockIndex block : column_starts(0, (file.size() + layout.block_size - 1) / layout.block_size, layout))
+    ranges.insert(range_of(block, layout));
+  return ranges;
+}
+
+/// A dataserver syncs its log in order. So the fsync of this mount's own write to a range also covers all that other
+/// mounts wrote there before.
+void erase_ranges_written_here(const OpenFile& file, std::set<Range>* ranges) {
+  for (const UnsyncedPart& part : file.unsynced().parts()) ranges->erase(part.written.range);
+  for (const auto& [range, piece] : file.writes().queued_pieces(0, file.size()).pieces) ranges->erase(range);
 }
 
 }  // namespace
@@ -219,7 +236,7 @@ Task<Result<std::uint32_t>> FileIo::write(HandleId id, PreparedWrite bytes, Writ
   kernel_.kept_pages.forget(file->inode);
   bytes = {};
   if (options_.sync || handle->flags.sync || flags.sync) {
-    MENDFS_CO_TRY_VOID(co_await fsync(id, true));
+    MENDFS_CO_TRY_VOID(co_await sync_own_writes(id, true));
   } else if (is_blocked) {
     // A server that must hold these bytes is away or full: nothing is promised before it has them.
     co_await writer_.until_done(file, ticket);
@@ -335,15 +352,69 @@ Task<Result<void>> FileIo::flush(HandleId id) {
 
 Task<Result<void>> FileIo::fsync(HandleId id, bool data_only) {
   MENDFS_CO_TRY(const std::shared_ptr<Handle> handle, handles_.find_to_tell(id));
+  const File file = handle->file;
+  const std::uint64_t heard = file->changes_heard();
+  const bool hears_changes = cache_.hears_changes();
+  const bool is_only_writer = file->use().made_after && heard == 0;
+  if (protocol::is_in_snapshot(file->inode) || (hears_changes && (is_only_writer || file->changes_synced() == heard)))
+    co_return co_await sync_own_writes(id, data_only);
+  // The two run side by side. The result of the own writes is taken last, as that counts their losses as reported.
+  std::vector<Task<Result<void>>> both;
+  both.push_back(sync_writes_of_others(file));
+  both.push_back(sync_handle(handle, data_only));
+  const std::vector<Result<void>> results = co_await all_of(loop_, std::move(both));
+  MENDFS_CO_TRY_VOID(report_losses(id, *handle, results.back()));
+  if (results.front() && hears_changes) Syncer::record_changes_synced(file, heard);
+  co_return results.front();
+}
+
+/// Covers what other mounts have written and closed. The metaserver answers such a close only after this mount has
+/// heard of it, provided that this mount has asked for the file since the change before.
+Task<Result<void>> FileIo::sync_writes_of_others(File file) {
+  std::set<Range> ranges;
+  std::vector<Task<Result<void>>> syncs;
+  if (cache_.hears_changes()) {
+    const bool is_as_opened = file->changes_heard() == 0;
+    MENDFS_CO_TRY_VOID(co_await inodes_.catch_up(file));
+    ranges = ranges_with_bytes(*file);
+    if (is_as_opened) erase_ranges_written_here(*file, &ranges);
+    // The open for writing is a later entry of the metaserver's log, and the fsync waits for that one.
+    const bool is_log_covered = is_as_opened && file->use().writer_count > 0;
+    if (!is_log_covered && !meta_.is_all_durable()) syncs.push_back(sync_metadata_of_others());
+  } else {
+    // The size may be out of date, and an fsync of the data must not wait for a metaserver that is offline.
+    for (const Range range : all_ranges(file->layout())) ranges.insert(range);
+  }
+  // Dataservers sync by themselves within seconds. A wrong clock or a late delivery can make a file look older than its
+  // bytes, so they are asked in any case, and the age only decides whether to wait for those that do not answer.
+  const bool is_fresh = file->attributes().ctime > meta_.wall_now() - Duration(2 * timing::kDataSyncEvery).count();
+  std::vector<Range> listed(ranges.begin(), ranges.end());
+  syncs.push_back(syncer_.sync_ranges(file->inode, std::move(listed), is_fresh));
+  const std::vector<Result<void>> results = co_await all_of(loop_, std::move(syncs));
+  co_return all_succeeded(results);
+}
+
+Task<Result<void>> FileIo::sync_metadata_of_others() {
+  MENDFS_CO_TRY_VOID(co_await meta_.call(protocol::SyncMetaRequest{}));
+  co_return Result<void>{};
+}
+
+Task<Result<void>> FileIo::sync_own_writes(HandleId id, bool data_only) {
+  MENDFS_CO_TRY(const std::shared_ptr<Handle> handle, handles_.find_to_tell(id));
   const Result<void> synced = co_await sync_handle(handle, data_only);
-  if (handle->loss() && handle->loss()->code == synced.code()) (void)handle->take_loss();
-  if (synced.code() == ErrorCode::Io) Reporter::forget_loss(handle->file);
-  const std::optional<Error> earlier = handle->take_loss_left_to_fsync();
-  const bool was_untold = Handles::take_untold_loss(handle->file);
+  co_return report_losses(id, *handle, synced);
+}
+
+/// Returns the result of an fsync. The losses count as reported afterwards, so nothing may be awaited behind it.
+Result<void> FileIo::report_losses(HandleId id, Handle& handle, const Result<void>& synced) {
+  if (handle.loss() && handle.loss()->code == synced.code()) (void)handle.take_loss();
+  if (synced.code() == ErrorCode::Io) Reporter::forget_loss(handle.file);
+  const std::optional<Error> earlier = handle.take_loss_left_to_fsync();
+  const bool was_untold = Handles::take_untold_loss(handle.file);
   if (!synced || earlier || was_untold) handles_.save_when_told(id);
-  if (synced && earlier) co_return *earlier;
-  if (synced && was_untold) co_return lost_with_a_worker();
-  co_return synced;
+  if (synced && earlier) return *earlier;
+  if (synced && was_untold) return lost_with_a_worker();
+  return synced;
 }
 
 Task<Result<void>> FileIo::sync_handle(std::shared_ptr<Handle> handle, bool data_only) {
@@ -368,7 +439,7 @@ Task<Result<void>> FileIo::sync_handle(std::shared_ptr<Handle> handle, bool data
   // Somebody cut it meanwhile, and these bytes made it longer again.
   if (file->is_longer_than_reported()) MENDFS_CO_TRY_VOID(co_await sync_file(file, data_only));
   // Another sync of the same bytes may have found them lost.
-  if (const std::optional<Error> loss = handle->take_loss()) co_return *loss;
+  if (handle->loss()) co_return *handle->loss();
   co_return Result<void>{};
 }
 
@@ -403,6 +474,8 @@ Task<Result<void>> FileIo::sync_all() {
     if (file->is_gone()) continue;
     const Result<void> synced = co_await sync_file(file, false);
     if (!synced && !file->is_gone()) worst = synced;
+    // A write that was given up counts as done, and leaves nothing to sync.
+    if (file->use().last_loss && file->use().writer_count > 0 && !file->is_gone()) worst = *file->use().last_loss;
   }
   const Result<void> set = co_await reporter_.sync_sets();
   if (!set) worst = set;
@@ -411,6 +484,16 @@ Task<Result<void>> FileIo::sync_all() {
     reporter_.forget_loss();
   }
   co_return worst;
+}
+
+void FileIo::record_given_up(const Error& why) {
+  ++given_up_count_;
+  last_given_up_ = why;
+}
+
+Result<void> FileIo::report_given_up(std::uint64_t reported_before) {
+  given_up_reported_ = given_up_count_;
+  return given_up_count_ == reported_before ? Result<void>() : last_given_up_;
 }
 
 }  // namespace mendfs::client

@@ -53,8 +53,15 @@ class FileIo {
   Task<Result<protocol::Attributes>> truncate(protocol::SetAttributesRequest request, std::optional<HandleId> id);
   Task<Result<void>> flush(HandleId id);
   Task<Result<void>> fsync(HandleId id, bool data_only);
-  /// fsync of all open files.
+  /// fsync of what this mount has written to all open files. Fails while a file is open that has lost a write.
   Task<Result<void>> sync_all();
+
+  // A write can also be given up after its file was closed. The mount counts these losses, as syncfs(2) does.
+  void record_given_up(const Error& why);
+  /// So many losses have been reported by a sync. Read it when a sync begins.
+  std::uint64_t given_up_reported() const { return given_up_reported_; }
+  /// Call it as the last step of the sync, so that a cancelled sync leaves the error for the next one.
+  Result<void> report_given_up(std::uint64_t reported_before);
 
  private:
   Task<void> until_kernel_knows_cut(File file, std::uint64_t read_end);
@@ -68,6 +75,10 @@ class FileIo {
   Task<Result<void>> make_hole(std::shared_ptr<Handle> handle, std::uint64_t offset, std::uint64_t end);
   Task<Result<void>> grow(std::shared_ptr<Handle> handle, std::uint64_t end);
   Task<Result<void>> deliver_all(std::shared_ptr<Handle> handle);
+  Task<Result<void>> sync_own_writes(HandleId id, bool data_only);
+  Task<Result<void>> sync_writes_of_others(File file);
+  Task<Result<void>> sync_metadata_of_others();
+  Result<void> report_losses(HandleId id, Handle& handle, const Result<void>& synced);
   Task<Result<void>> sync_handle(std::shared_ptr<Handle> handle, bool data_only);
   Task<Result<void>> deliver_and_sync_bytes(std::shared_ptr<Handle> handle);
   Task<Result<void>> sync_bytes(File file);
@@ -88,6 +99,9 @@ class FileIo {
   AttributeSetter& setter_;
   ReadAhead& read_ahead_;
   Appends& appends_;
+  std::uint64_t given_up_count_ = 0;
+  std::uint64_t given_up_reported_ = 0;
+  Error last_given_up_;
 };
 
 }  // namespace mendfs::client

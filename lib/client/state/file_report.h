@@ -48,6 +48,7 @@ struct FileReport {
   bool was_reported_early = false;  // beside an fdatasync, which does not need that
   bool ends_in_hole = false;        // for the next report
   std::uint64_t hole_end = 0;       // and for each that tells this size again
+  bool is_ahead_of_bytes = false;   // the last report was sent while writes were still queued
 
   // The session's write mark.
   bool has_mark = false;      // it is at the metaserver

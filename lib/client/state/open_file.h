@@ -88,6 +88,10 @@ class OpenFile {
   /// truncate cuts the queue, too. Requires: none is under way.
   bool is_truncated_elsewhere_since(std::uint64_t cut) const;
   const Unsynced& unsynced() const { return unsynced_; }
+  /// Rises whenever another mount is heard to have changed the file, or may have.
+  std::uint64_t changes_heard() const { return changes_heard_; }
+  /// What changes_heard() was when an fsync last covered the writes of other mounts. Nothing: none has.
+  std::optional<std::uint64_t> changes_synced() const { return changes_synced_; }
   const FileUse& use() const { return use_; }
   /// Bytes were committed that the metaserver's size does not cover.
   bool is_longer_than_reported() const { return writes_.committed_end() > attributes_.size; }
@@ -127,6 +131,7 @@ class OpenFile {
   Cut own_cut_;  // the last one
   SessionId session_;
   Unsynced unsynced_;
+  std::optional<std::uint64_t> changes_synced_;  // of Syncer
   FileReport report_;
   FileUse use_;
 

@@ -213,6 +213,7 @@ protocol::ReportRequest Reporter::make_report(const File& file, bool closes) {
   request.has_holes = file->writes().has_holes();
   request.ends_in_hole = std::exchange(report.ends_in_hole, false) || request.size == report.hole_end;
   request.close_write = closes;
+  report.is_ahead_of_bytes = file->writes().has_queued();
   report.may_owe = false;
   if (closes) report.has_mark = false;
   return request;
@@ -266,9 +267,21 @@ Task<Result<void>> Reporter::report_for_close(File file) {
   const bool may_be_lost =
       !meta_.is_durable(file->report_.last_change) && (meta_.is_silent() || file->epoch() != meta_.epoch());
   if (!file->is_to_report() && may_be_lost) MENDFS_CO_TRY_VOID(co_await inodes_.refresh(file));
-  if (!file->is_to_report() || may_owe(*file)) co_return Result<void>{};
-  Task<Result<void>> work = report(file, file->use().writer_count <= 1);
+  if ((!file->is_to_report() && !has_unannounced_bytes(*file)) || may_owe(*file)) co_return Result<void>{};
+  Task<Result<void>> work = report_and_announce(file);
   co_return co_await background_.run(std::move(work));
+}
+
+/// Bytes that are not durable have arrived after the last report. Without another report, an fsync on another mount
+/// would find no news of the file, and would not cover them.
+bool Reporter::has_unannounced_bytes(const OpenFile& file) {
+  return file.report_.is_ahead_of_bytes && !file.unsynced().empty() && !file.is_gone();
+}
+
+Task<Result<void>> Reporter::report_and_announce(File file) {
+  MENDFS_CO_TRY_VOID(co_await report(file, file->use().writer_count <= 1));
+  if (has_unannounced_bytes(*file)) co_await report_anyway(file);
+  co_return Result<void>{};
 }
 
 void Reporter::record_report(const File& file, const Attributes& known, const Change& change) {

@@ -127,6 +127,8 @@ class Reporter {
   static WallTime time_of_change(const OpenFile& file, WallTime now);
   Task<Result<void>> report(File file, bool may_close);
   Task<Result<void>> report_and_mark(File file);
+  static bool has_unannounced_bytes(const OpenFile& file);
+  Task<Result<void>> report_and_announce(File file);
   Task<void> report_all(std::vector<File> files, Promise<Unit> done);
   protocol::ReportRequest make_report(const File& file, bool closes);
   void take_in(const File& file, const protocol::Attributes& known, const Change& change, const Unreported& reported,

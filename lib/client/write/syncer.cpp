@@ -37,6 +37,12 @@ Error lost_unsynced() {
   return {ErrorCode::Io, "every server that held these bytes lost power or had a disk error before they were synced"};
 }
 
+/// While the result lives, the mount keeps trying to connect to these servers.
+std::vector<protocol::Channel::Use> use_replicas(Servers& servers, Range range) {
+  const HolderList* const list = servers.find(range);
+  return list == nullptr ? std::vector<protocol::Channel::Use>() : servers.use(*list);
+}
+
 Error away() { return {ErrorCode::Unavailable, "the dataserver is away"}; }
 
 }  // namespace
@@ -122,6 +128,52 @@ Task<Result<void>> Syncer::sync_one_copy(File file) {
   // A chosen server may have lost these bytes, and so may the others.
   rare_branch<"mount: the one copy to sync for a rename is not kept">();
   co_return co_await settle(std::move(needs), Patience::Rename);
+}
+
+Task<Result<void>> Syncer::sync_whole_log(Slot slot, Time deadline, std::set<Slot>* synced) {
+  protocol::SyncRequest request;
+  request.position = UINT64_MAX;
+  MENDFS_CO_TRY_VOID(co_await servers_.call(slot, std::move(request), {}, deadline));
+  synced->insert(slot);
+  co_return Result<void>{};
+}
+
+/// A replica that is offline fetches what it has lost from the others when it returns.
+bool Syncer::is_range_synced(Range range, const std::set<Slot>& synced) const {
+  // The file has migrated, and a migration syncs the new copies.
+  if (servers_.has_ended(range)) return true;
+  const std::vector<Slot> slots = servers_.slots_of(range);
+  return std::ranges::any_of(slots, [&](Slot slot) { return synced.contains(slot); }) &&
+         std::ranges::all_of(slots, [&](Slot slot) { return synced.contains(slot) || !servers_.is_reachable(slot); });
+}
+
+Task<Result<void>> Syncer::sync_ranges(InodeNumber inode, std::vector<Range> ranges, bool insists) {
+  const Duration attempt_max = insists ? timing::kWriteResendAfter : timing::kDataSyncEvery;
+  std::set<Slot> synced;
+  std::vector<Slot> awaited;
+  Retry retry(loop_, &waits_, "fsync", inode, timeout_,
+              [this, &awaited](const std::string& reason) { return servers_.blame(awaited, reason); });
+  for (bool is_first = true; !ranges.empty(); is_first = false) {
+    if (retry.is_over()) co_return retry.error("not synced in time");
+    std::set<Slot> asked;
+    for (const Range range : ranges)
+      for (const Slot slot : servers_.slots_of(range))
+        if (!synced.contains(slot) && (is_first ? servers_.is_reachable(slot) : !servers_.is_down(slot)))
+          asked.insert(slot);
+    if (!asked.empty()) awaited.assign(asked.begin(), asked.end());
+    std::vector<Task<Result<void>>> calls;
+    for (const Slot slot : asked) calls.push_back(sync_whole_log(slot, retry.deadline(attempt_max), &synced));
+    const std::vector<Result<void>> answers = co_await all_of(loop_, std::move(calls));
+    for (const Result<void>& answer : answers)
+      if (!answer) retry.failed(answer.error().message);
+    std::erase_if(ranges, [&](Range range) { return !insists || is_range_synced(range, synced); });
+    if (ranges.empty()) break;
+    awaited = servers_.slots_of(ranges.front());
+    const std::vector<protocol::Channel::Use> connections = use_replicas(servers_, ranges.front());
+    servers_.expect_new_lists();
+    co_await retry.pause();
+  }
+  co_return Result<void>{};
 }
 
 Task<Result<void>> Syncer::settle(Needs needs, Patience patience) {

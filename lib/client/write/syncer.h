@@ -42,6 +42,14 @@ class Syncer {
   /// The same for one copy of each block, of a server that can be reached if there is one. A loss is left for sync() to
   /// tell, too.
   Task<Result<void>> sync_one_copy(File file);
+  /// For the writes of other mounts, whose log positions this mount does not know: the reachable replicas of these
+  /// ranges sync all that they have. With `insists` it waits until they have, and until each range has such a replica.
+  /// Otherwise each replica is asked once.
+  Task<Result<void>> sync_ranges(InodeNumber inode, std::vector<Range> ranges, bool insists);
+  /// Call it when the writes of other mounts are durable, up to this OpenFile::changes_heard().
+  static void record_changes_synced(const File& file, std::uint64_t heard) {
+    file->changes_synced_ = std::max(file->changes_synced_.value_or(0), heard);
+  }
   /// Begins the same as sync() for all these files, as far as the servers can be reached now, and nothing more for
   /// those of the last call. A loss is left for sync() to tell.
   void sync_in_background(const std::vector<File>& files);
@@ -74,6 +82,8 @@ class Syncer {
   Task<Result<void>> sync_log(Slot slot, std::uint64_t position, Needs* needs, Patience patience);
   Task<Result<void>> settle(Needs needs, Patience patience);
   Task<void> settle_quietly(Needs needs);
+  Task<Result<void>> sync_whole_log(Slot slot, Time deadline, std::set<Slot>* synced);
+  bool is_range_synced(Range range, const std::set<Slot>& synced) const;
   struct Question {
     Slot slot = 0;
     bool is_needed = false;  // its answer is waited for

@@ -104,6 +104,12 @@ TEST_CASE_METHOD(Changing, "an fsync waits for those that stay, and for no other
 }
 
 TEST_CASE_METHOD(Changing, "an fsync does not wait for a holder that has come back since", "[client][lists]") {
+  // A mount that hears of no changes must assume that others have written to the new holder.
+  cluster.names.tells_changes = true;
+  cluster.world.run_for(2s);
+  file = create("b");
+  write(file.handle, 0, pattern(20'000, 1));
+  flush(file.handle);
   cluster.replace_holder(1, std::nullopt);
   cluster.set_holders(range_at(0, 1), {0, 1});
   cluster.set_holders(range_at(1, 1), {2, 1});

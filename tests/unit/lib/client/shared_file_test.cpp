@@ -147,8 +147,8 @@ TEST_CASE("an append goes behind what another mount has appended", "[client]") {
   append(5700);
   CHECK(names.inodes[inode].size == 6400);
   CHECK(pages_forgotten == 1);
-  // Whoever writes alone never asks.
-  CHECK(names.calls - calls == 2 * calls_after_change - 1);
+  // Whoever writes alone neither asks for the end, nor syncs the changes of others.
+  CHECK(names.calls - calls == 2 * calls_after_change - 2);
 }
 
 TEST_CASE("a deleted file has nothing to tell", "[client]") {

@@ -43,6 +43,25 @@ TEST_CASE("a write that cannot be delivered is reported once on each handle", "[
   CHECK(mount.cluster.run(mount.filesystem->fsync(other->handle, false)).ok());
 }
 
+TEST_CASE("sync_all fails for a write that was given up", "[client]") {
+  Mounted mount;
+  const Opened file = mount.create("a");
+  const auto sync_all = [&] { return mount.cluster.run(mount.filesystem->sync_all()).code(); };
+  for (FakeStore& store : mount.cluster.stores) store.write_refusal = Error{ErrorCode::NoSpace, "server 1 is full"};
+  mount.write(file.handle, 0, pattern(4000, 1));
+  SECTION("each time while the file is open") {
+    CHECK(sync_all() == ErrorCode::NoSpace);
+    CHECK(sync_all() == ErrorCode::NoSpace);
+    CHECK(mount.cluster.run(mount.filesystem->fsync(file.handle, false)).code() == ErrorCode::NoSpace);
+  }
+  SECTION("once if the mount has forgotten the file") {
+    mount.filesystem->release(file.handle);
+    mount.cluster.world.run_for(120s);
+    CHECK(sync_all() == ErrorCode::NoSpace);
+    CHECK(sync_all() == ErrorCode::Ok);
+  }
+}
+
 TEST_CASE("fsync reports a lost write although another call has done so", "[client]") {
   Mounted mount;
   const Opened file = mount.create("a");
@@ -84,6 +103,9 @@ TEST_CASE("an fsync that is cancelled leaves the loss for the next one", "[clien
 
 TEST_CASE("where each write is followed by an fsync, the write itself is made durable", "[client]") {
   Mounted mount(2);
+  // A mount that hears of no changes must assume that others have written the file.
+  mount.cluster.names.tells_changes = true;
+  mount.cluster.world.run_for(2s);
   const Opened file = mount.create("a");
   const auto syncs = [&] { return mount.cluster.stores[0].syncs + mount.cluster.stores[1].syncs; };
   const auto write_and_sync = [&] {
