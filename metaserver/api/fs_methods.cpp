@@ -244,7 +244,12 @@ Task<Result<Outcome>> FsMethods::answer(Request request) {
         co_await leading_.submitter.sync(request.index == 0 ? leading_.member.applied() : request.index));
     co_return Outcome{};
   } else if constexpr (std::is_same_v<Request, OpenRequest>) {
-    const Result<OpenRequest::Answer> found = read(request);
+    Result<OpenRequest::Answer> found = read(request);
+    // A file that counts as written elsewhere cannot be mapped, for as long as the new descriptor is open.
+    if (found.ok() && found->is_written_elsewhere) {
+      co_await delegations_.until_closes_are_known(request.inode, request.call.session);
+      found = read(request);
+    }
     if (!found.ok() || !is_change(request)) co_return co_await tell(std::move(request), found);
     const InodeNumber inode = request.inode;
     if (is_in_snapshot(inode)) co_return in_a_snapshot();

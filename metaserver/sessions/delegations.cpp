@@ -14,6 +14,8 @@ namespace {
 
 /// A mount that runs asks for changes every second.
 constexpr Duration kRecallWaitMax = 3 * timing::kChangesWaitMax;
+/// Each open of a file waits this long while its writer hangs.
+constexpr Duration kCloseWaitMax = std::chrono::milliseconds(500);
 
 }  // namespace
 
@@ -74,6 +76,29 @@ Task<Result<void>> Delegations::until_reported(std::vector<InodeNumber> inodes, 
   const bool are_reported = co_await until_returned(std::move(inodes), Right::Size, asking, deadline);
   if (are_reported) co_return Result<void>();
   co_return Error{ErrorCode::Unavailable, "another mount has made the file and does not say how long it is"};
+}
+
+Task<void> Delegations::until_closes_are_known(InodeNumber inode, SessionId asking) {
+  const Result<std::vector<SessionId>> all = leading_.names.writers(inode);
+  // Two mounts that both write the file would wait for each other, as neither reports it during its own open.
+  if (!all.ok() || std::ranges::count(*all, asking) > 0 || leading_.read_only.is_on()) co_return;
+  std::vector<SessionId> writers = *all;
+  for (const Time deadline = leading_.loop.now() + kCloseWaitMax; !writers.empty() && leading_.loop.now() < deadline;) {
+    for (const SessionId& writer : writers) leading_.feed.recall(writer, {inode, Right::Size});
+    // A mount removes its mark if the file is closed, and otherwise answers with a report of the file.
+    const std::uint64_t asked_at = leading_.names.applied_index();
+    const auto is_answered = [&] {
+      return leading_.feed.is_changed_elsewhere(asking, inode, leading_.incarnation.epoch, asked_at);
+    };
+    const Time next_recall = std::min(deadline, leading_.loop.now() + kRecallEvery);
+    std::vector<SessionId> left = writers;
+    while (left == writers && !is_answered() && leading_.loop.now() < next_recall) {
+      co_await leading_.feed.until_changed(next_recall);
+      left = holders(inode, Right::Size, asking);
+    }
+    if (is_answered() && left == writers) co_return;
+    writers = std::move(left);
+  }
 }
 
 bool Delegations::has_owed_size(InodeNumber inode) {

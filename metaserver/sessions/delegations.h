@@ -29,6 +29,9 @@ class Delegations {
   /// Waits until these files are reported; of a dead session, until the size is recovered from the data. Fails with
   /// Unavailable if that takes longer than the mount's attempt.
   Task<Result<void>> until_reported(std::vector<InodeNumber> inodes, SessionId asking);
+  /// A mount removes the write mark of a closed file a moment after close(2) has returned. This asks the other mounts
+  /// with a mark on the file, and waits briefly until their marks are gone or one of them shows that it has it open.
+  Task<void> until_closes_are_known(InodeNumber inode, SessionId asking);
   /// Waits for a moment until this file, or all below this directory, is reported. That is time enough for closed
   /// files.
   Task<void> until_summed(InodeNumber inode);

@@ -166,13 +166,15 @@ TEST_CASE_METHOD(Delegated, "mounts that ask at the same moment both get a share
 
 TEST_CASE_METHOD(Delegated, "mounts that take turns do not recall each other's delegations each time",
                  "[delegations]") {
+  const auto recalls = [this] { return holder.filesystem->counters().recalls + other.filesystem->counters().recalls; };
+  const std::uint64_t by_opens = recalls();
   for (int i = 0; i < 100; ++i) {
     for (Mount* one : {&holder, &other}) {
       REQUIRE(lock(*one, kExclusive) == LockOutcome::Granted);
       unlock(*one);
     }
   }
-  CHECK(holder.filesystem->counters().recalls + other.filesystem->counters().recalls == 1);
+  CHECK(recalls() - by_opens == 1);
 }
 
 TEST_CASE_METHOD(Delegated, "a lock drops the pages of a file that others wrote without one", "[delegations]") {
@@ -334,6 +336,82 @@ TEST_CASE_METHOD(Delegated, "a time that is set outlives an earlier write of ano
   put(holder, 0, "d");
   REQUIRE(close(holder).ok());
   CHECK(stat(other).mtime > kLongAgo);
+}
+
+/// The holder writes a file and closes it. The other mount has not written it.
+struct HandedOver : Delegated {
+  HandedOver() {
+    for (Mount* one : {&holder, &other}) one->filesystem->release(one->handles[files[0]]);
+    world.run_for(20s);
+  }
+  client::Opened open_on(Mount& mount, bool for_writing) {
+    client::OpenFlags flags;
+    flags.write = for_writing;
+    const Result<client::Opened> opened = run(world, mount.filesystem->open(files[0], flags));
+    REQUIRE(opened.ok());
+    return *opened;
+  }
+  void write_on(Mount& mount, client::HandleId handle, std::uint64_t offset, const std::string& text) {
+    client::PreparedWrite bytes =
+        client::prepare_write(offset, Buffer::copy_of(bytes_of(text)), client::block_size_of(handle));
+    REQUIRE(run(world, mount.filesystem->write(handle, std::move(bytes))).ok());
+  }
+  void close_on(Mount& mount, client::HandleId handle) {
+    REQUIRE(run(world, mount.filesystem->flush(handle)).ok());
+    mount.filesystem->release(handle);
+  }
+  bool has_unsynced_bytes() {
+    for (Slot slot = 0; slot < cluster.slot_count(); ++slot)
+      if (cluster.store(slot)->durable() < cluster.store(slot)->position()) return true;
+    return false;
+  }
+};
+
+TEST_CASE_METHOD(HandedOver, "fsync covers the writes that another mount has closed", "[delegations]") {
+  const bool is_open_before = GENERATE(false, true);
+  const bool for_writing = GENERATE(false, true);
+  client::HandleId syncing = 0;
+  if (is_open_before) {
+    syncing = open_on(other, for_writing).handle;
+    REQUIRE(run(world, other.filesystem->fsync(syncing, false)).ok());
+  }
+  const client::HandleId written = open_on(holder, true).handle;
+  write_on(holder, written, 0, std::string(20'000, 'b'));
+  close_on(holder, written);
+  if (!is_open_before) syncing = open_on(other, for_writing).handle;
+  if (for_writing) write_on(other, syncing, 0, "c");
+  REQUIRE(has_unsynced_bytes());
+  REQUIRE(run(world, other.filesystem->fsync(syncing, true)).ok());
+  CHECK_FALSE(has_unsynced_bytes());
+
+  // With nothing new, the next fsync asks no server.
+  const Time before = world.now();
+  REQUIRE(run(world, other.filesystem->fsync(syncing, true)).ok());
+  CHECK(world.now() == before);
+}
+
+TEST_CASE_METHOD(HandedOver, "fsync covers closed writes although its mount is cut off from the metaserver",
+                 "[delegations]") {
+  const client::HandleId syncing = open_on(other, false).handle;
+  REQUIRE(run(world, other.filesystem->fsync(syncing, false)).ok());
+  world.network().block_both_ways(other.machine->id(), cluster.meta().id());
+  world.run_for(4s);
+  const client::HandleId written = open_on(holder, true).handle;
+  write_on(holder, written, 0, std::string(20'000, 'b'));
+  close_on(holder, written);
+  REQUIRE(has_unsynced_bytes());
+  REQUIRE(run(world, other.filesystem->fsync(syncing, true)).ok());
+  CHECK_FALSE(has_unsynced_bytes());
+}
+
+TEST_CASE_METHOD(HandedOver, "a file that was just closed is not written elsewhere", "[delegations]") {
+  const client::HandleId handle = open_on(holder, true).handle;
+  const bool for_writing = GENERATE(false, true);
+  const bool is_closed = GENERATE(false, true);
+  if (is_closed) close_on(holder, handle);
+  const Time before = world.now();
+  CHECK(open_on(other, for_writing).is_written_elsewhere == !is_closed);
+  CHECK(world.now() - before < timing::kUnmarkAfter);
 }
 
 }  // namespace mendfs::sim
