@@ -3,12 +3,15 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <chrono>
 #include <set>
 #include <utility>
 
 #include "mirror/receive/checker.h"
+#include "mirror/receive/edits.h"
 #include "mirror/receive/receiver.h"
 #include "mirror/send/sender.h"
+#include "mirror/whole_state.h"
 
 namespace mendfs::mirror {
 namespace {
@@ -16,6 +19,9 @@ namespace {
 constexpr const char* kMirrorPrefix = "mirror-";
 /// The source keeps so many of the snapshots that the target has. The older one serves if the target loses the newer.
 constexpr std::size_t kBasesKept = 2;
+/// A run without a timer waits this long for a source that is itself receiving. A run with a timer waits for its whole
+/// period, since two timers with the same period could otherwise overlap on every run.
+constexpr Duration kReceivingSourceWait = std::chrono::seconds(30);
 
 /// A held one stays.
 Task<Result<void>> drop_unless_held(Folder& folder, std::string name) {
@@ -81,7 +87,7 @@ class SourceEnd {
 
   std::optional<Sending> rest_of_begun() const {
     const Snapshot* const snapshot = offer_.begun ? with_key(own_, offer_.begun->key) : nullptr;
-    if (snapshot == nullptr) return std::nullopt;
+    if (snapshot == nullptr || snapshot->is_partial) return std::nullopt;
     Sending sending{*snapshot};
     if (offer_.begun->base) set_base(sending, *offer_.begun->base);
     if (offer_.begun->base && !sending.base) return std::nullopt;
@@ -91,7 +97,9 @@ class SourceEnd {
   }
 
   Task<Result<Snapshot>> send_new(PathSet whole) {
-    MENDFS_CO_TRY(Snapshot snapshot, co_await folder_.take_new(kMirrorPrefix, suffix(), target_names_));
+    const Duration period(std::min(wishes_.every, protocol::kHoldMax));
+    const Duration patience = std::max(period, kReceivingSourceWait);
+    MENDFS_CO_TRY(Snapshot snapshot, co_await take_whole(folder_, kMirrorPrefix, suffix(), target_names_, patience));
     Sending sending{snapshot};
     sending.whole = std::move(whole);
     if (!offer_.snapshots.empty()) set_base(sending, offer_.snapshots.back().key);
@@ -101,6 +109,7 @@ class SourceEnd {
 
   Task<Result<void>> send_one(Sending sending) {
     sending.wants_total = wishes_.wants_total;
+    MENDFS_CO_TRY(sending.snapshot, co_await trace_to_first_site(folder_, sending.snapshot));
     MENDFS_CO_TRY_VOID(co_await send_stream(folder_, wire_, std::move(sending)));
     MENDFS_CO_TRY(Report report, co_await wire_.expect<Report>());
     reports_.push_back(std::move(report));
@@ -174,9 +183,16 @@ Task<Result<std::vector<Report>>> run_role(Loop& loop, client::Filesystem& files
 
 Task<Result<Report>> send_named(Folder& folder, Wire& wire, Wishes wishes, std::string snapshot, std::string since) {
   Sending sending;
-  MENDFS_CO_TRY(sending.snapshot, co_await folder.snapshot(std::move(snapshot)));
+  MENDFS_CO_TRY(Snapshot named, co_await folder.snapshot(std::move(snapshot)));
+  if (named.is_partial)
+    co_return Error{ErrorCode::Refused,
+                    fmt::format("{}: {} was taken when the folder had only partly received a snapshot, so it mixes old "
+                                "and new files. Send another snapshot",
+                                folder.path(), named.name)};
+  MENDFS_CO_TRY(sending.snapshot, co_await trace_to_first_site(folder, std::move(named)));
   if (!since.empty()) {
-    MENDFS_CO_TRY(sending.base, co_await folder.snapshot(std::move(since)));
+    MENDFS_CO_TRY(Snapshot base, co_await folder.snapshot(std::move(since)));
+    MENDFS_CO_TRY(sending.base, co_await trace_to_first_site(folder, std::move(base)));
     MENDFS_CO_TRY(const SeenFile earlier, co_await see_inode(folder.files(), sending.base->top));
     MENDFS_CO_TRY(const SeenFile later, co_await see_inode(folder.files(), sending.snapshot.top));
     if (earlier.attributes.change >= later.attributes.change)
@@ -221,9 +237,15 @@ Task<Result<RolledBack>> rollback(Loop& loop, client::Filesystem& files, std::st
   MENDFS_CO_TRY_VOID(co_await check_rollback(folder, to.top));
   MENDFS_CO_TRY(Snapshot present, co_await folder.take_new("before-rollback-"));
   on_saved(present.name);
-  // No interrupted mirror may go on with this folder.
+  // No interrupted mirror may go on with this folder. A partly received one stays marked until it is whole again.
+  const bool was_partial = present.is_partial;
+  Task<Result<void>> noting = was_partial ? note_as_spoiled(folder) : remove_notes(folder);
+  MENDFS_CO_TRY_VOID(co_await std::move(noting));
+  MENDFS_CO_TRY(RolledBack done, co_await roll_back(folder, std::move(present), std::move(to), Purpose::RollBack));
+  if (!was_partial) co_return done;
   MENDFS_CO_TRY_VOID(co_await remove_notes(folder));
-  co_return co_await roll_back(folder, std::move(present), std::move(to), Purpose::RollBack);
+  MENDFS_CO_TRY_VOID(co_await files.sync_all());
+  co_return done;
 }
 
 }  // namespace mendfs::mirror

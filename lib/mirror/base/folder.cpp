@@ -33,6 +33,10 @@ bool is_passing(ErrorCode code) {
 
 }  // namespace
 
+bool has_progress_note(const SeenFile& folder) {
+  return std::ranges::count(folder.xattrs, kProgressName, &protocol::Xattr::name) > 0;
+}
+
 FileState state_of(const SeenFile& file) {
   const protocol::Attributes& shown = file.attributes;
   FileState state{shown.mode & protocol::kStatBits,     shown.uid,   shown.gid,           shown.rdev,
@@ -111,6 +115,7 @@ Task<Result<Folder>> Folder::open(Loop& loop, client::Filesystem& files, std::st
                       fmt::format("{}: there is no folder {} on the way to it", folder.path_, name)};
     if (folder.inode_ == 0)
       co_return Error{ErrorCode::NotFound, folder.path_ + ": there is no such folder in this filesystem"};
+    folder.inodes_from_root_.push_back(folder.inode_);
   }
   co_return folder;
 }
@@ -169,6 +174,7 @@ Task<Result<Snapshot>> Folder::look_into(SnapshotInfo info) {
                     info.time,         top->attributes.inode,
                     info.is_inherited, std::nullopt};
   if (!info.is_inherited) snapshot.arrival = protocol::find_arrival(info.name, top->xattrs);
+  snapshot.is_partial = !snapshot.arrival && has_progress_note(*top);
   if (snapshot.arrival) {
     snapshot.key = snapshot.arrival->key;
     snapshot.time = snapshot.arrival->time;

@@ -4,6 +4,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "client/filesystem.h"
@@ -16,6 +17,10 @@ namespace mendfs::mirror {
 
 using protocol::SeenFile;
 using MaybeFile = std::optional<SeenFile>;
+
+/// A folder has this extended attribute while it is partly received (receive/progress_note.h).
+constexpr std::string_view kProgressName = "trusted.mendfs.receiving";
+bool has_progress_note(const SeenFile& folder);
 
 FileState state_of(const SeenFile& file);
 /// True only if both are states of one inode, whose bytes nobody has changed in between.
@@ -39,6 +44,7 @@ struct Snapshot {
   InodeNumber top = 0;
   bool is_inherited = false;
   std::optional<protocol::Arrival> arrival;
+  bool is_partial = false;  // it was taken while the folder was partly received
 
   std::vector<std::string> lacking() const { return arrival ? arrival->lacking : std::vector<std::string>(); }
 };
@@ -58,6 +64,8 @@ class Folder {
   client::Filesystem& files() const { return *files_; }
   const std::string& path() const { return path_; }
   InodeNumber inode() const { return inode_; }
+  /// The root is the first, and this folder is the last.
+  const std::vector<InodeNumber>& inodes_from_root() const { return inodes_from_root_; }
   /// Tells this folder from those of all filesystems, as far as 32 bits can.
   std::uint32_t tag() const;
 
@@ -91,6 +99,7 @@ class Folder {
   client::Filesystem* files_;
   std::string path_;
   InodeNumber inode_ = 0;
+  std::vector<InodeNumber> inodes_from_root_{kRootInode};
   ClusterId cluster_;
 };
 

@@ -26,6 +26,7 @@ class ReadFile {
   ReadFile& operator=(const ReadFile&) = delete;
   ~ReadFile();
 
+  const protocol::Attributes& attributes() const { return attributes_; }
   Task<Result<client::HandleId>> handle();
   /// Returns the first stretch within `part` that is no hole. Without one, it is empty and lies at the end of `part`.
   Task<Result<Stretch>> find_data(Stretch part);

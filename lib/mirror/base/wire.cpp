@@ -18,6 +18,16 @@ constexpr std::size_t kFailureSizeMax = 8192;
 
 Error about_stream(const Error& error) { return {error.code, "the stream cannot be used: " + error.message}; }
 
+/// sshd runs every command through the user's shell, so whatever its start files print arrives before the stream.
+std::string explain_foreign_beginning(std::string_view bytes) {
+  constexpr std::size_t kShownSizeMax = 100;
+  bytes.remove_prefix(std::min(bytes.find_first_not_of("\r\n"), bytes.size() - 1));
+  if (bytes.starts_with(kStreamMagic)) bytes = "\n";
+  const std::string_view line = bytes.substr(0, std::min(bytes.find_first_of("\r\n"), kShownSizeMax));
+  return ". Its first line is \"" + as_one_line(line) +
+         "\". If it comes through ssh, the start files of the remote shell, such as ~/.bashrc, must print nothing";
+}
+
 }  // namespace
 
 Error Wire::out_of_turn() {
@@ -28,8 +38,14 @@ Task<Result<bool>> Wire::read_more() {
   MENDFS_CO_TRY(const std::string bytes, co_await pipe_.read());
   byte_count_ += bytes.size();
   const Result<void> fed = bytes.empty() ? reader_.finish() : reader_.feed(bytes, arrived_);
-  if (!fed.ok()) co_return about_stream(fed.error());
-  co_return !bytes.empty();
+  const bool is_first = !std::exchange(has_read_, true);
+  if (fed.ok()) co_return !bytes.empty();
+  Error error = about_stream(fed.error());
+  if (is_first && !kStreamMagic.starts_with(std::string_view(bytes).substr(0, kStreamMagic.size()))) {
+    has_foreign_beginning_ = true;
+    error.message += explain_foreign_beginning(bytes);
+  }
+  co_return error;
 }
 
 Task<Result<Record>> Wire::next() {
@@ -95,7 +111,8 @@ Task<Error> Wire::fail(Error error) {
     co_return error;
   }
   const Result<Record> last = co_await next();
-  co_return last.code() == ErrorCode::Interrupted ? last.error() : error;
+  const bool tells_why = last.code() == ErrorCode::Interrupted || (!last.ok() && has_foreign_beginning_);
+  co_return tells_why ? last.error() : error;
 }
 
 }  // namespace mendfs::mirror

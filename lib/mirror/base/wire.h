@@ -50,6 +50,8 @@ class Wire {
   void limit(std::uint64_t bytes_per_second) { bytes_per_second_ = bytes_per_second; }
   /// In both directions.
   std::uint64_t byte_count() const { return byte_count_; }
+  /// Whether the other end has begun with something other than a stream.
+  bool has_foreign_beginning() const { return has_foreign_beginning_; }
   /// Is called with each record, in both directions.
   std::function<void(const Record&)> watch = [](const Record&) {};
 
@@ -68,6 +70,8 @@ class Wire {
   Time written_at_{};
   Time may_write_at_{};
   bool is_broken_ = false;  // a write has failed
+  bool has_read_ = false;
+  bool has_foreign_beginning_ = false;
 };
 
 }  // namespace mendfs::mirror

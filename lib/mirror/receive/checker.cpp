@@ -9,14 +9,19 @@
 #include "mirror/base/jobs.h"
 #include "mirror/base/paths.h"
 #include "mirror/base/read_file.h"
+#include "mirror/receive/older_damage.h"
 
 namespace mendfs::mirror {
 namespace {
 
 struct CheckedFile {
-  CheckedFile(Folder& folder, std::string its_path, const protocol::Attributes& attributes)
-      : path(std::move(its_path)), size(attributes.size), bytes(folder.loop(), folder.files(), attributes) {}
+  CheckedFile(Folder& folder, std::string its_path, const SeenFile& seen)
+      : path(std::move(its_path)),
+        origin(seen.origin),
+        size(seen.attributes.size),
+        bytes(folder.loop(), folder.files(), seen.attributes) {}
   std::string path;
+  InodeNumber origin = 0;
   std::uint64_t size = 0;
   ReadFile bytes;
   std::uint64_t checked_until = 0;
@@ -33,6 +38,8 @@ class Checker {
     report_.differing = differing_.paths();
     co_return std::move(report_);
   }
+  /// The files whose bytes are wrong or unreadable at the target. Call it after finish().
+  DamagedFiles take_damaged() { return std::move(damaged_); }
 
  private:
   struct Entered {
@@ -64,6 +71,7 @@ class Checker {
   std::shared_ptr<CheckedFile> file_;  // null: its bytes need no check
   Report report_;
   PathSet differing_;
+  DamagedFiles damaged_;
   Jobs jobs_;  // last: they use all of the above
 };
 
@@ -101,7 +109,7 @@ Task<Result<void>> Checker::begin_file(Entry entry) {
   if (found && state_of(*found) != entry.state)
     report(path, ": its type, size, owner, mode, time or attributes differ");
   else if (found && entry.state.size > 0)
-    file_ = std::make_shared<CheckedFile>(folder_, std::move(path), found->attributes);
+    file_ = std::make_shared<CheckedFile>(folder_, std::move(path), *found);
   co_return Result<void>();
 }
 
@@ -111,10 +119,10 @@ Task<Result<void>> Checker::check_piece(std::shared_ptr<CheckedFile> file, Stret
   const Result<Buffer> bytes = co_await file->bytes.read(piece);
   if (!bytes.ok() && bytes.code() != ErrorCode::Io) co_return bytes.error();
   const auto is_zero = [](std::byte byte) { return byte == std::byte{0}; };
-  if (!bytes.ok())
-    report(*file, ": the target cannot read it");
-  else if (digest ? sha256(*bytes) != *digest : !std::ranges::all_of(bytes->view(), is_zero))
-    report(*file, ": its bytes differ");
+  if (bytes.ok() && (digest ? sha256(*bytes) == *digest : std::ranges::all_of(bytes->view(), is_zero)))
+    co_return Result<void>();
+  if (!file->is_reported) damaged_.emplace(file->path, DamagedFile{file->bytes.attributes(), file->origin});
+  report(*file, bytes.ok() ? ": its bytes differ" : ": the target cannot read it");
   co_return Result<void>();
 }
 
@@ -152,7 +160,7 @@ Task<Result<void>> Checker::take(Record record) {
 }  // namespace
 
 Task<Result<Report>> check_stream(Folder& folder, Wire& wire, Head head) {
-  MENDFS_CO_TRY(const std::vector<Snapshot> all, co_await folder.snapshots());
+  MENDFS_CO_TRY(std::vector<Snapshot> all, co_await folder.snapshots());
   const Snapshot* const own = with_key(all, head.key);
   if (own == nullptr) co_return Error{ErrorCode::NotFound, folder.path() + ": it has no snapshot " + head.name};
   Checker checker(folder, own->top);
@@ -164,6 +172,12 @@ Task<Result<Report>> check_stream(Folder& folder, Wire& wire, Head head) {
   MENDFS_CO_TRY(Report report, co_await checker.finish());
   report.snapshot = own->name;
   report.is_check = true;
+  all.resize(own - all.data() + 1);
+  MENDFS_CO_TRY(const std::vector<std::string> older,
+                co_await find_older_damage(folder, std::move(all), checker.take_damaged()));
+  // These lines are kept even if the list of files is cut short. A folder has at most 256 snapshots.
+  report.problems.insert(report.problems.end(), older.begin(), older.end());
+  report.problem_count += older.size();
   co_return report;
 }
 

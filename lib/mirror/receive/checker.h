@@ -6,7 +6,8 @@
 
 namespace mendfs::mirror {
 
-/// Reads the rest of the stream. Its report names what differs, or cannot be read on either side.
+/// Reads the rest of the stream. Its report names what differs, or cannot be read on either side, and then the
+/// older snapshots that keep the damage.
 Task<Result<Report>> check_stream(Folder& folder, Wire& wire, Head head);
 
 }  // namespace mendfs::mirror

@@ -112,6 +112,13 @@ Task<Result<void>> set_note(Folder& folder, std::string name, std::optional<std:
   co_return co_await folder.files().set_xattr(std::move(request));
 }
 
+Task<Result<void>> note_as_spoiled(Folder& folder) {
+  ProgressNote note;
+  note.stage = ProgressNote::Stage::Spoiled;
+  MENDFS_CO_TRY_VOID(co_await set_note(folder, std::string(kProgressName), pack(note, kStreamLevel)));
+  co_return co_await set_note(folder, std::string(protocol::kArrivalName), std::nullopt);
+}
+
 Task<Result<void>> remove_notes(Folder& folder) {
   MENDFS_CO_TRY_VOID(co_await set_note(folder, std::string(kProgressName), std::nullopt));
   MENDFS_CO_TRY_VOID(co_await set_note(folder, std::string(protocol::kArrivalName), std::nullopt));

@@ -25,6 +25,8 @@ Task<Result<void>> link_as(client::Filesystem& files, InodeNumber inode, InodeNu
 Task<Result<void>> set_note(Folder& folder, std::string name, std::optional<std::string> value);
 /// Removes all of progress_note.h, and the arrival.
 Task<Result<void>> remove_notes(Folder& folder);
+/// Afterwards no interrupted run goes on with the folder, but it counts as partly received until remove_notes().
+Task<Result<void>> note_as_spoiled(Folder& folder);
 /// It is fine if there is no such name.
 Task<Result<void>> remove_name(client::Filesystem& files, InodeNumber parent, std::string name, bool is_directory,
                                Removal removal, std::optional<protocol::Expected> expected = std::nullopt);

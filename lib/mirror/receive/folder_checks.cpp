@@ -8,8 +8,8 @@
 
 namespace mendfs::mirror {
 
-Task<Result<std::optional<std::string>>> find_change(Folder& folder, InodeNumber base) {
-  ChangeWalk walk(folder.files(), base, folder.inode());
+Task<Result<std::optional<std::string>>> find_change(Folder& folder, InodeNumber base, InodeNumber top) {
+  ChangeWalk walk(folder.files(), base, top);
   for (;;) {
     MENDFS_CO_TRY(std::optional<Step> step, co_await walk.next());
     if (!step) co_return std::optional<std::string>();

@@ -10,8 +10,8 @@
 
 namespace mendfs::mirror {
 
-/// Returns a path that differs from the snapshot's.
-Task<Result<std::optional<std::string>>> find_change(Folder& folder, InodeNumber base);
+/// Returns a path that differs between the two states.
+Task<Result<std::optional<std::string>>> find_change(Folder& folder, InodeNumber base, InodeNumber top);
 /// Returns whether the changes between the two states add up to Applier::Done::sum. It waits for a moment if a file is
 /// still open for writing.
 Task<Result<bool>> has_sum(Folder& folder, InodeNumber base, InodeNumber top, std::uint64_t sum);

@@ -12,16 +12,18 @@
 
 namespace mendfs::mirror {
 
-constexpr std::string_view kProgressName = "trusted.mendfs.receiving";
-
-/// Beside it stands the metaserver's time at which the receiver was last at work (presence.h).
+/// Beside the note (kProgressName) stands the metaserver's time at which the receiver was last at work (presence.h).
 constexpr std::string_view kPresenceName = "trusted.mendfs.present";
+
+/// A note of 1.1.0 has the plain inode number, and its offset may lie behind a write that was given up. With the
+/// complement, such a note matches no file, so the file is received from its beginning.
+constexpr InodeNumber as_noted(InodeNumber written_inode) { return ~written_inode; }
 
 struct ProgressNote {
   enum class Stage : std::uint8_t {
     Applying,
     Applied,  // the folder has all, and its snapshot is still to be taken
-    Spoiled,  // somebody else has changed the folder meanwhile
+    Spoiled,  // no run can go on: somebody else has changed the folder, or it is being rolled back
     kMax = Spoiled,
   };
   Stage stage = Stage::Applying;
@@ -30,7 +32,7 @@ struct ProgressNote {
   std::string base_name;  // of the snapshot that the folder was like at the beginning; empty: it was empty
   std::vector<std::string> whole;
   Position position;
-  InodeNumber written_inode = 0;  // the file that Position::offset is of
+  InodeNumber written_inode = 0;  // as_noted() of the file that Position::offset is of
   std::uint64_t sum = 0;          // these two as in Applier::Done
   std::int64_t top_mtime = 0;
   std::int64_t hold = 0;

@@ -77,7 +77,7 @@ Task<Result<bool>> Receiver::can_go_on(ProgressNote note) {
   // The metaserver sets the size and the mtime of a dead writer's file. That must not come after this run's.
   for (const Time deadline = folder_.loop().now() + 3 * timing::kSessionLease; folder_.loop().now() < deadline;) {
     MENDFS_CO_TRY(const MaybeFile file, co_await find_below(folder_.files(), folder_.inode(), path));
-    if (!file || file->origin != note.written_inode || !is_unfinished(file->attributes)) break;
+    if (!file || as_noted(file->origin) != note.written_inode || !is_unfinished(file->attributes)) break;
     if (!file->was_open) co_return true;
     co_await sleep_for(folder_.loop(), timing::kSessionLookEvery);
   }
@@ -95,7 +95,8 @@ Task<Result<Offer>> Receiver::offer() {
 
 Task<Result<std::string>> Receiver::return_to(std::optional<Snapshot> base, bool is_given_up, Report& report,
                                               PathSet& lacking) {
-  MENDFS_CO_TRY(const std::optional<std::string> changed, co_await find_change(folder_, base ? base->top : 0));
+  MENDFS_CO_TRY(const std::optional<std::string> changed,
+                co_await find_change(folder_, base ? base->top : 0, folder_.inode()));
   if (!changed) co_return base ? base->name : std::string();
   if (!is_given_up && !wishes_.force) {
     const std::string what = folder_.path() + *changed;
@@ -110,7 +111,7 @@ Task<Result<std::string>> Receiver::return_to(std::optional<Snapshot> base, bool
   report.saved_in = present.name;
   // With its note, the next run knows that these changes are a receiver's too.
   Presence presence(folder_);
-  Task<Result<void>> noting = is_given_up ? presence.begin() : remove_notes(folder_);
+  Task<Result<void>> noting = is_given_up ? presence.begin() : note_as_spoiled(folder_);
   MENDFS_CO_TRY_VOID(co_await std::move(noting));
   if (!base) {
     MENDFS_CO_TRY_VOID(co_await empty_directory(folder_, folder_.inode(), Removal::ToTrash));
@@ -226,7 +227,7 @@ Task<Result<void>> Receiver::apply_stream(Applier& applier, ProgressNote& note) 
         now >= saved_at + kSaveProgressEvery || (note.position.offset > 0 && applier.written_inode() == 0);
     if (std::optional<Position> position = is_due ? applier.position_of(record) : std::nullopt) {
       note.position = std::move(*position);
-      note.written_inode = applier.written_inode();
+      note.written_inode = as_noted(applier.written_inode());
       MENDFS_CO_TRY_VOID(co_await save_progress(applier, note));
       saved_at = folder_.loop().now();
     }

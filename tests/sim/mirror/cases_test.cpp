@@ -5,6 +5,7 @@
 #include "base/page_size.h"
 #include "mirror/receive/edits.h"
 #include "mirror/receive/file_builder.h"
+#include "mirror/receive/progress_note.h"
 #include "rpc/answer.h"
 #include "tests/sim/mirror/two_sites.h"
 
@@ -449,6 +450,7 @@ TEST_CASE_METHOD(Sites, "a snapshot that is passed on still says what it lacks",
     return mirror::receive(loop, own, wire, {false, "/third", {}});
   });
   CHECK(report->problems == Names{"/a: it has not arrived"});
+  CHECK(mirrored({}, "/copy", "/fourth").problems == Names{"/a: it has not arrived"});
 }
 
 TEST_CASE_METHOD(Sites, "a hard link that comes from outside the folder arrives as one", "[cases]") {
@@ -524,8 +526,136 @@ TEST_CASE_METHOD(Sites, "--verify finds what the target cannot read, and sends i
   const Reports reports = mirror({.verify = true});
   REQUIRE(reports.ok());
   REQUIRE(reports->size() == 3);
-  CHECK(reports->at(1).problems == Names{"/a: the target cannot read it"});
+  const Names all = snapshots("/copy");
+  CHECK(reports->at(1).problems ==
+        Names{"/a: the target cannot read it", "/.snap/" + all.at(0) + "/a: this older snapshot keeps the damage"});
   check_arrived(reports->at(2).snapshot);
+}
+
+TEST_CASE_METHOD(Sites, "--verify names the older snapshots that keep the damage, and no others", "[cases]") {
+  folder("/lab/old");
+  file("/lab/old/a", "an unrelated file of the same name");
+  mirrored();
+  remove("/lab/old/a");
+  file("/lab/old/a", std::string(20'000, 'a'));
+  const std::string before_write = mirrored().snapshot;
+  destroy("/copy/old/a");
+  done(write_at(*files, "/lab/old/a", 16'384, "b"));
+  const std::string before_rename = mirrored().snapshot;
+  done(rename_path(*files, "/lab/old", "/lab/new"));
+  const Reports reports = mirror({.verify = true});
+  REQUIRE(reports.ok());
+  CHECK(
+      reports->at(1).problems ==
+      Names{"/new/a: the target cannot read it",
+            "/.snap/" + before_rename + "/old/a: this older snapshot keeps the damage",
+            "/.snap/" + before_write + "/old/a: this older snapshot has an earlier version, which may be damaged too"});
+}
+
+TEST_CASE_METHOD(Sites, "a target whose disks were full leaves no gap in a file", "[cases]") {
+  file("/lab/image", "");
+  done(write_at(*files, "/lab/image", 0, std::string(4u << 20, 'a')));
+  // The link is so slow that the receiver notes its progress before each piece.
+  const mirror::Wishes slow{.bytes_per_second = 100'000};
+  End source(*this);
+  End target(*this);
+  source.scope.spawn(source.mirror_with(target, {true, "/lab", slow}));
+  target.scope.spawn(target.mirror_with(source, {false, "/copy", slow}));
+  world.run_for(14s);
+  const std::uint64_t capacity = cluster.data(0).disk().capacity();
+  for (Slot slot = 0; slot < cluster.slot_count(); ++slot) {
+    SimDisk& disk = cluster.data(slot).disk();
+    disk.set_capacity(disk.capacity() - disk.space()->free_bytes);
+  }
+  REQUIRE(world.run_until([&] { return target.reports.has_value(); }, 5min));
+  CHECK(target.reports->code() == ErrorCode::NoSpace);
+  source.scope.cancel_all();
+  for (Slot slot = 0; slot < cluster.slot_count(); ++slot) cluster.data(slot).disk().set_capacity(capacity);
+  world.run_for(30s);
+  const Reports reports = mirror();
+  REQUIRE(reports.ok());
+  CHECK(sent < 4u << 20);
+  for (const mirror::Report& report : *reports) check_arrived(report.snapshot);
+}
+
+TEST_CASE_METHOD(Sites, "a file that 1.1.0 has left half received is sent from its beginning", "[cases]") {
+  file("/lab/image", "");
+  done(write_at(*files, "/lab/image", 0, std::string(4u << 20, 'a')));
+  REQUIRE(mirror({.bytes_per_second = 200'000}, 14s).code() == ErrorCode::Interrupted);
+  mirror::Folder target = done(mirror::Folder::open(machine.loop(), *files, "/copy", mirror::Folder::IfMissing::Fail));
+  const std::string name(mirror::kProgressName);
+  auto note = *unpack<mirror::ProgressNote>(done(files->get_xattr(target.inode(), name)));
+  REQUIRE(note.position.offset > 0);
+  note.written_inode = done(find_path(*files, "/copy/image")).inode;
+  done(mirror::set_note(target, name, pack(note, mirror::kStreamLevel)));
+  done(write_at(*files, "/copy/image", 4096, std::string(4096, '\0')));
+  check_arrived(mirrored().snapshot);
+}
+
+/// /lab is mirrored to /copy, and /copy to /third.
+struct Chain : Sites {
+  Chain() {
+    folder("/lab/sub");
+    for (int i = 0; i < 10; ++i) file("/lab/sub/" + std::to_string(i), "old");
+    first = mirrored().snapshot;
+    for (int i = 0; i < 10; ++i) done(write_at(*files, "/lab/sub/" + std::to_string(i), 0, std::string(100'000, 'n')));
+  }
+  Reports pass_on(mirror::Wishes wishes = {}) { return mirror(wishes, 1h, "/copy", "/third"); }
+  void interrupt_a_run() { REQUIRE(mirror({.bytes_per_second = 50'000}, 12s).code() == ErrorCode::Interrupted); }
+  std::uint64_t hours_behind() {
+    const auto status = *rpc::from_value<answers::ClusterStatus>(call("ring.status"));
+    const std::vector<answers::MirrorStatus>& all = status.snapshots->received.value();
+    const auto third = std::ranges::find(all, "/third", &answers::MirrorStatus::path);
+    REQUIRE(third != all.end());
+    return third->age_seconds / 3600;
+  }
+  std::string first;
+};
+
+TEST_CASE_METHOD(Chain, "a chain of mirrors passes on no half-received state", "[cases]") {
+  interrupt_a_run();
+  CHECK_THAT(refusal_in(pass_on()), Contains("only partly received"));
+  CHECK_THAT(refusal_in(mirror({}, 1h, "/copy/sub", "/part")), Contains("only partly received"));
+  CHECK(snapshots("/third").empty());
+  CHECK(snapshots("/copy") == Names{first});
+  take("halfway", "/copy");
+  std::string stream;
+  const auto halfway = with_stream(stream, [&](Loop& loop, client::Filesystem& own, mirror::Wire& wire) {
+    return mirror::send(loop, own, wire, {true, "/copy", {}}, "halfway", "");
+  });
+  CHECK_THAT(refusal_in(halfway), Contains("only partly received"));
+  std::string whole = first;
+  SECTION("until the run is finished") { whole = mirrored().snapshot; }
+  SECTION("until the folder is rolled back") {
+    std::string none;
+    REQUIRE(with_stream(none, [&](Loop& loop, client::Filesystem& own, mirror::Wire&) {
+              return mirror::rollback(loop, own, "/copy", first, [](const std::string&) {});
+            }).ok());
+  }
+  REQUIRE(pass_on().ok());
+  check_equal(text_of("/third"), text_of("/copy/.snap/" + whole));
+}
+
+TEST_CASE_METHOD(Chain, "a chain of mirrors with timers waits for the run before it", "[cases]") {
+  End source(*this);
+  End target(*this);
+  source.scope.spawn(source.mirror_with(target, {true, "/lab", {.bytes_per_second = 10'000}}));
+  target.scope.spawn(target.mirror_with(source, {false, "/copy", {}}));
+  world.run_for(30s);
+  CHECK_THAT(refusal_in(pass_on()), Contains("only partly received"));
+  REQUIRE(pass_on({.every = Duration(1h).count()}).ok());
+  check_equal(text_of("/third"), text_of("/lab"));
+}
+
+TEST_CASE_METHOD(Chain, "a chain of mirrors counts the age from the first site until somebody works at the second",
+                 "[cases]") {
+  world.run_for(1h);
+  REQUIRE(pass_on().ok());
+  CHECK(hours_behind() == 1);
+  file("/copy/own", "written after a failover");
+  REQUIRE(pass_on().ok());
+  CHECK(hours_behind() == 0);
+  CHECK(read("/third/own") == "written after a failover");
 }
 
 TEST_CASE_METHOD(Sites, "--verify finds bytes that differ under an equal size and time", "[cases]") {
@@ -539,7 +669,10 @@ TEST_CASE_METHOD(Sites, "--verify finds bytes that differ under an equal size an
   done(mirror::set_mtime(*files, before.inode, before.mtime));
   const Reports reports = mirror({.verify = true});
   REQUIRE(reports.ok());
-  CHECK(reports->at(2).problems == Names{"/a: its bytes differ"});
+  const Names all = snapshots("/copy");
+  CHECK(reports->at(2).problems ==
+        Names{"/a: its bytes differ", "/.snap/" + all.at(1) + "/a: this older snapshot keeps the damage",
+              "/.snap/" + all.at(0) + "/a: this older snapshot has an earlier version, which may be damaged too"});
   check_arrived(reports->back().snapshot);
 }
 
