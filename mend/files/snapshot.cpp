@@ -10,6 +10,7 @@
 #include "mend/files/folder_command.h"
 #include "mend/files/folder_json.h"
 #include "mend/files/folder_text.h"
+#include "mend/files/hold_period.h"
 
 namespace mendfs::mend {
 namespace {
@@ -101,6 +102,7 @@ Task<Outcome> set_or_show_schedule(FolderCommand command, ScheduleOptions option
                                   options.hold};
   if (wanted.hold != 0 && wanted.count() == 0)
     co_return complain({ErrorCode::InvalidArgument, "--hold needs the schedule too: --hourly, --daily or --weekly"});
+  if (const Result<void> lasts = check_hold_lasts(wanted); !lasts.ok()) co_return complain(lasts.error());
   protocol::FolderOperation operation = folder_op::ListSnapshots();
   if (options.hourly || options.daily || options.weekly || options.is_off)
     operation = folder_op::ScheduleSnapshots{wanted};

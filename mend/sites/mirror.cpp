@@ -13,6 +13,7 @@
 #include "mend/base/commands.h"
 #include "mend/files/folder_command.h"
 #include "mend/files/folder_text.h"
+#include "mend/files/hold_period.h"
 #include "mend/sites/descriptor_pipe.h"
 #include "mend/sites/other_site.h"
 #include "mend/sites/site.h"
@@ -51,6 +52,7 @@ Result<void> find_sides(MirrorOptions& options) {
       every > 0 && options.wishes.hold / every > mirror::Wishes::kKeepMax)
     return Error{ErrorCode::InvalidArgument,
                  "over 200 snapshots would be held at once: shorten --hold, or run it less often"};
+  MENDFS_TRY_VOID(check_hold_lasts(options.wishes.hold, options.timer.value_or(0)));
   if (trimmed(options.ssh).empty()) return Error{ErrorCode::InvalidArgument, "--ssh needs a program"};
   if (std::string refusal = refusal_of_local_path(options.path); !refusal.empty())
     return Error{ErrorCode::InvalidArgument, std::move(refusal)};
@@ -83,10 +85,11 @@ Outcome set_timer(const Choice& choice, const MirrorOptions& options) {
   const Result<void> done = is_off ? remove_timer(units) : install_timer(units);
   if (!done.ok()) return refuse(done.error());
   if (is_off) return {kExitDone, "The timer is removed. The snapshots stay.\n", ""};
-  return {kExitDone,
-          fmt::format("It runs now, and then every {}, as root. This shows how it went: journalctl -u {}\n",
-                      time_span_text(*options.timer), units.name),
-          ""};
+  std::string lines = fmt::format("It runs now, and then every {}, as root. This shows how it went: journalctl -u {}\n",
+                                  time_span_text(*options.timer), units.name);
+  if (options.wishes.hold != 0)
+    lines += fmt::format("Each snapshot that arrives is held for {}.\n", time_span_text(options.wishes.hold));
+  return {kExitDone, std::move(lines), ""};
 }
 
 Task<Outcome> run_mirror(Choice* choice, Servers* servers, MirrorOptions options) {
@@ -110,14 +113,18 @@ Task<Outcome> run_mirror(Choice* choice, Servers* servers, MirrorOptions options
   if (!started.ok()) co_return refuse(started.error());
   if (reports.code() == ErrorCode::Interrupted)
     co_return refuse({reports.code(), options.other.host + ": " + reports.error().message});
-  if (!reports.ok() && pipe.has_ended())
+  if (!reports.ok() && pipe.has_ended() && !wire.has_foreign_beginning())
     co_return complain(
         {ErrorCode::Unavailable, "the connection to mend on " + options.other.host +
                                      " has failed or ended. The same command goes on where this one was"});
   if (!reports.ok()) co_return refuse(reports.error());
   other.wait();
   const Transfer transfer{std::move(*reports), wire.byte_count(), site.time_open()};
-  co_return outcome_of(transfer, options, "has arrived in " + as_one_line(options.target_text()));
+  Outcome outcome = outcome_of(transfer, options, "has arrived in " + as_one_line(options.target_text()));
+  // --period comes from a timer that is already installed. To refuse it would stop the backups.
+  if (const Result<void> lasts = check_hold_lasts(options.wishes.hold, options.wishes.every); !lasts.ok())
+    outcome.complaint = lasts.error().message;
+  co_return outcome;
 }
 
 /// The user hears of errors through the stream. `only` is empty, or the one folder that may be read.
@@ -128,7 +135,7 @@ Task<Outcome> run_other_end(Choice* choice, Servers* servers, std::string only) 
   Result<mirror::Hello> hello = co_await wire.expect<mirror::Hello>();
   if (!hello.ok()) co_return refuse(hello.error());
   Result<void> opened = Error{ErrorCode::Refused, "this key of ssh may only pull " + only};
-  if (only.empty() || (hello->is_source && hello->path == only)) opened = co_await site.open(*servers);
+  if (only.empty() || (hello->is_source && is_same_site_path(hello->path, only))) opened = co_await site.open(*servers);
   bool is_done = false;
   if (opened.ok()) {
     const auto reports = co_await mirror::run_end(site.loop(), site.files(), wire, std::move(*hello));

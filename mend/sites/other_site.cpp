@@ -15,6 +15,7 @@
 #include <utility>
 
 #include "base/text.h"
+#include "mirror/base/paths.h"
 
 namespace mendfs::mend {
 
@@ -36,11 +37,23 @@ Result<SitePath> parse_site_path(const std::string& text) {
   return found;
 }
 
+bool is_same_site_path(std::string_view one, std::string_view other) {
+  const auto parts = [](std::string_view text) {
+    const std::size_t slash = std::min(text.find('/'), text.size());
+    std::vector<std::string> names = mirror::names_in(text.substr(slash));
+    std::erase_if(names, [](const std::string& name) { return name.empty() || name == "."; });
+    return std::pair(text.substr(0, slash), std::move(names));
+  };
+  return parts(one) == parts(other);
+}
+
 std::vector<std::string> other_end_command(const std::string& ssh, const std::string& host) {
   std::istringstream words(ssh);
   std::vector<std::string> command{std::istream_iterator<std::string>(words), std::istream_iterator<std::string>()};
   // The first value of an option counts, so the user's come first.
-  command.insert(command.end(), {"-T", "-o", "ServerAliveInterval=20", "--", host, "mend", kOtherEndCommand});
+  // ssh sends alive messages only after the handshake, and a timer starts no run while the last one hangs.
+  command.insert(command.end(), {"-T", "-o", "ConnectTimeout=30", "-o", "ServerAliveInterval=20"});
+  command.insert(command.end(), {"--", host, "mend", kOtherEndCommand});
   return command;
 }
 

@@ -5,6 +5,7 @@
 #include <sys/types.h>
 
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "base/error.h"
@@ -20,6 +21,8 @@ struct SitePath {
 };
 /// Reads "/lab", "site2:/lab", "backup@site2:/lab" or "[fd00::2]:/lab". A colon behind a slash is part of the path.
 Result<SitePath> parse_site_path(const std::string& text);
+/// Whether both texts name one folder, as "site1:/lab" and "site1://lab/./" do.
+bool is_same_site_path(std::string_view one, std::string_view other);
 /// `ssh` is a program with options, which spaces separate.
 std::vector<std::string> other_end_command(const std::string& ssh, const std::string& host);
 

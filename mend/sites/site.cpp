@@ -58,16 +58,17 @@ Task<Result<void>> Site::open(Servers& servers) {
   co_return co_await files_.mount();
 }
 
-void Site::show_progress(mirror::Wire& wire) {
+void Site::show_progress(mirror::Wire& wire, std::uint64_t bytes_min) {
   wire.watch = [this](const mirror::Record& record) { meter_.see(record, loop_.now()); };
-  progress_.spawn(write_lines(wire));
+  progress_.spawn(write_lines(wire, bytes_min));
 }
 
-Task<void> Site::write_lines(mirror::Wire& wire) {
+Task<void> Site::write_lines(mirror::Wire& wire, std::uint64_t bytes_min) {
   const bool is_terminal = ::isatty(STDERR_FILENO) != 0;
   for (;;) {
     co_await sleep_for(loop_, kProgressEvery);
     const std::string line = meter_.line(wire.byte_count(), loop_.now());
+    if (line.empty() || wire.byte_count() < bytes_min) continue;
     std::fputs((is_terminal ? "\r" + line + "\033[K" : line + "\n").c_str(), stderr);
     has_line_ = is_terminal;
   }

@@ -22,8 +22,9 @@ class Site {
 
   /// Errors are those for complain().
   Task<Result<void>> open(Servers& servers);
-  /// Writes the progress line to standard error, until close().
-  void show_progress(mirror::Wire& wire);
+  /// Writes the progress line to standard error, until close(). The line would erase a question that ssh asks on the
+  /// terminal, so it appears only when a stream has begun and the wire has carried `bytes_min`.
+  void show_progress(mirror::Wire& wire, std::uint64_t bytes_min = 0);
   /// Ends the session, and with it the lock of a folder.
   Task<void> close();
 
@@ -33,7 +34,7 @@ class Site {
 
  private:
   class Warnings;
-  Task<void> write_lines(mirror::Wire& wire);
+  Task<void> write_lines(mirror::Wire& wire, std::uint64_t bytes_min);
 
   Loop& loop_;
   std::unique_ptr<Warnings> log_;

@@ -1,4 +1,5 @@
 // `mend send`, `mend receive` and `mend snapshot rollback`.
+#include <fcntl.h>
 #include <fmt/core.h>
 #include <unistd.h>
 
@@ -18,6 +19,9 @@
 namespace mendfs::mend {
 namespace {
 
+/// More than the buffer of a pipe and one frame of a stream.
+constexpr std::uint64_t kBytesBeyondPipe = 2u << 20;
+
 struct StreamOptions : TransferOptions {
   std::string snapshot;
   std::string since;
@@ -32,7 +36,9 @@ Task<Outcome> run_stream(Choice* choice, Servers* servers, StreamOptions options
   if (const Result<void> opened = co_await site.open(*servers); !opened.ok()) co_return complain(opened.error());
   DescriptorPipe pipe(site.loop(), STDIN_FILENO, STDOUT_FILENO);
   mirror::Wire wire(site.loop(), pipe);
-  if (options.has_progress) site.show_progress(wire);
+  // A pipe takes its first bytes even while the program behind it, such as ssh, still waits for a password.
+  const bool is_into_pipe = sends && ::fcntl(STDOUT_FILENO, F_GETPIPE_SZ) > 0;
+  if (options.has_progress) site.show_progress(wire, is_into_pipe ? kBytesBeyondPipe : 0);
   options.wishes.wants_total = options.has_progress;
   const mirror::Hello own{sends, options.path, options.wishes};
   Task<Result<mirror::Report>> work =

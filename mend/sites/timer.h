@@ -10,7 +10,7 @@
 namespace mendfs::mend {
 
 struct TimerUnits {
-  std::string name;  // of both, without the ending. It depends on the two folders alone
+  std::string name;  // of both, without the ending. It depends on the two paths alone
   std::string service;
   std::string timer;
 };
@@ -18,7 +18,11 @@ struct TimerUnits {
 TimerUnits make_timer_units(const std::string& source, const std::string& target,
                             const std::vector<std::string>& command, Duration every);
 
-/// It replaces an earlier one, and its first run begins at once.
+/// Pure. Whether two services from make_timer_units() mirror the same folders, however their paths are spelled.
+/// Requires: the source and the target are the last two words of the command.
+bool is_same_mirror(const std::string& service, const std::string& other);
+
+/// Replaces all earlier timers of the same mirror. The first run begins at once.
 Result<void> install_timer(const TimerUnits& units);
 Result<void> remove_timer(const TimerUnits& units);
 

@@ -45,7 +45,7 @@ void TransferMeter::see(const mirror::Record& record, Time now) {
 }
 
 std::string TransferMeter::line(std::uint64_t wire_bytes, Time now) {
-  if (snapshot_.empty()) return "waiting for the first snapshot";
+  if (snapshot_.empty()) return {};
   const double since = seconds_of(now - std::max(std::exchange(last_line_at_, now), begun_at_));
   const auto moved = static_cast<double>(wire_bytes - std::exchange(last_wire_bytes_, wire_bytes));
   const std::uint64_t done = before_file_ + in_file_;

@@ -15,7 +15,7 @@ namespace mendfs::mend {
 class TransferMeter {
  public:
   void see(const mirror::Record& record, Time now);
-  /// `wire_bytes`: all that has been sent and received so far.
+  /// `wire_bytes`: all that has been sent and received so far. The line is empty until the first stream has begun.
   std::string line(std::uint64_t wire_bytes, Time now);
 
  private:

@@ -129,6 +129,25 @@ class Package(InstalledScenario):
         self.assertIn("mend init '/media/a' '/media/b'", h1.attempt("sh -s purge", postrm).stderr)
         self.assertEqual(h1.type("ls /etc/mendfs"), "")
 
+    def test_a_mirror_has_one_timer_which_goes_with_the_package(self):
+        [h1] = self.machines("h1")
+        h1.type("mkdir -p /run/systemd/system /etc/systemd/system")
+        for name in ("systemctl", "deb-systemd-invoke"):
+            h1.type(f"rm -f /usr/sbin/{name}; cat > /usr/sbin/{name}; chmod +x /usr/sbin/{name}",
+                    '#!/bin/sh\necho "$*" >> /run/calls\n')
+
+        def timers_after(words):
+            h1.type(f"mend mirror --metaserver h1:1111 {words}")
+            return h1.type("ls /etc/systemd/system").count(".timer\n")
+        self.assertEqual(timers_after("site1:/lab/ /lab --every 1h"), 1)
+        self.assertEqual(timers_after("site1:/lab /lab --every 2h"), 1)
+        self.assertEqual(timers_after("site1:/other /other --every 2h"), 2)
+        self.assertEqual(timers_after("site1://lab /lab/ --every off"), 1)
+        h1.type("sh -s remove", (ROOT / "debian/mendfs.prerm").read_text())
+        self.assertIn("stop mend-mirror-*.timer", h1.type("cat /run/calls"))
+        h1.type("sh -s purge", (ROOT / "debian/mendfs.postrm").read_text())
+        self.assertNotIn("mend-mirror", h1.type("ls -R /etc/systemd/system"))
+
     def test_an_upgrade_leaves_the_settings_alone(self):
         self.assertNotRegex((ROOT / "debian/mendfs.install").read_text(), r"\setc/", "dpkg would ask about each edit")
         [h1] = self.machines("h1")

@@ -2,6 +2,7 @@
 
 import os
 import signal
+import socket
 import stat
 import subprocess
 
@@ -105,12 +106,32 @@ class Mirror(Scenario):
             return self.refusal(self.first.command("mirror", "--ssh", ssh, "--", *words))
         self.assertEqual(said("/lab", "/copy")[0], 2)
         self.assertIn("shorten --hold", self.refusal(self.first.command(*self.push("--every", "15m", "--hold", "30d")))[1])
+        self.assertIn("a longer --hold", self.refusal(self.first.command(*self.push("--every", "24h", "--hold", "6m")))[1])
         self.assertEqual(said("/lab", "-oProxyCommand=x:/lab"), (2, "mend: '-oProxyCommand=x' is no name of a host"))
         self.assertEqual(said("/typo", "site2:/lab"), (1, "mend: /typo: there is no such folder in this filesystem"))
         self.assertEqual(said("/lab", "site2:/a/b"), (1, "mend: site2: /a/b: there is no folder a on the way to it"))
         self.assertRegex(said("/lab", "site2:/lab", ssh="false")[1], "connection to mend on site2 has failed")
         self.second.authorize('restrict,command="mend mirror-end --pull-only /lab"')
         self.assertEqual(said("/lab", "site2:/lab"), (1, "mend: site2: this key of ssh may only pull /lab"))
+
+    def test_a_remote_shell_that_prints_is_named(self):
+        for rest in ("exec mend mirror-end", "exit 1"):
+            self.second.authorize(f'command="echo; echo Welcome to site2; {rest}"')
+            self.assertRegex(self.refusal(self.first.command(*self.push()))[1], 'first line is "Welcome to site2".*bashrc')
+
+    def test_a_silent_host_is_given_up_and_no_progress_line_precedes_its_answer(self):
+        def option_of_ssh(name):
+            ssh = self.second.home / "show-options"
+            ssh.write_text('#!/bin/sh\nssh -F none -G "$@" >&2\n')
+            ssh.chmod(0o755)
+            said = self.first.mend("mirror", "/lab", "site2:/lab", "--ssh", ssh).stderr.decode()
+            return next(line.split()[1] for line in said.splitlines() if line.startswith(f"{name} "))
+        self.assertEqual(option_of_ssh("connecttimeout"), "30")
+        with socket.create_server(("127.0.0.1", 0)) as silent:
+            ssh = self.second.ssh(f"HostName 127.0.0.1\nPort {silent.getsockname()[1]}")
+            done = self.first.mend("mirror", "site2:/lab", "/copy", "--progress", "--ssh", f"{ssh} -o ConnectTimeout=2")
+        self.assertEqual(done.returncode, 2)
+        self.assertRegex(done.stderr.decode(), r"\AConnection timed out")
 
     def test_streams_and_a_rollback(self):
         self.first.answer("snapshot", "create", "/lab", "monday")

@@ -205,6 +205,7 @@ class Snapshots(WithTrash):
         self.said("snapshot", "delete", self.lab, "monday")
 
         self.assertIn("--hourly", self.refused("snapshot", "schedule", self.lab, "--hold", "1h"))
+        self.assertIn("a longer --hold", self.refused("snapshot", "schedule", self.lab, "--daily", 7, "--hold", "6m"))
         self.assertEqual(self.told("snapshot", "schedule", self.lab, "--daily", 7, "--hold", "2d")["hold_seconds"], 172_800)
         eventually(lambda: "held until" in self.said("snapshot", "list", self.lab), "the schedule holds its snapshot")
 
