@@ -166,6 +166,8 @@ TEST_CASE("the release of a lock tells of what an earlier worker has written und
   const auto change_seen = [&] { return run(mount.world, mount.filesystem->get_attributes(mount.inode))->change; };
   const std::uint64_t before = change_seen();
   REQUIRE(run(mount.world, mount.fs().unlock(mount.inode, {}, {})).ok());
+  // The answer to an unlock does not wait until other mounts have heard of the change.
+  mount.world.run_for(10ms);
   CHECK(change_seen() != before);
 }
 
