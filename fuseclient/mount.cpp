@@ -183,6 +183,8 @@ Task<Result<void>> Mount::take_turn() {
   if (const auto handle = last_request_.released_handle()) ledger_->erase(client::NoteKind::Handle, *handle);
   MENDFS_CO_TRY(auto notes, ledger_->read<KernelNote>());
   note_ = std::move(notes[0]);
+  MENDFS_CO_TRY_VOID(requests_.second_opens().attach(*ledger_));
+  MENDFS_CO_TRY_VOID(requests_.last_lookups().attach(*ledger_));
   if (turn_.follows_crash) note_.parked.clear();  // the kernel has taken them back
   co_return Result<void>();
 }

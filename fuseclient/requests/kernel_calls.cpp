@@ -3,6 +3,8 @@
 #include <cerrno>
 #include <cstring>
 
+#include "fuseclient/requests/raw_request.h"
+
 namespace mendfs::fuse {
 namespace {
 
@@ -29,6 +31,7 @@ constexpr Name kNames[] = {
     {FUSE_READ, "read"},
     {FUSE_WRITE, "write"},
     {FUSE_COPY_FILE_RANGE, "copy_file_range"},
+    {kCopyFileRange64, "copy_file_range_64"},
     {FUSE_FALLOCATE, "fallocate"},
     {FUSE_LSEEK, "lseek"},
     {FUSE_FLUSH, "flush"},

@@ -3,7 +3,7 @@
 // For rename(a, b) the kernel looks up a, unless it still has it, and then b. If another mount renames a to b in
 // between, both lead to one file. The kernel takes them for two names of it, asks nobody, and reports success
 // (fs/namei.c, vfs_rename()). So two mounts would succeed where one may. ESTALE for b makes the kernel begin the rename
-// anew, once, and then it finds no a. Pure; loop thread only.
+// anew, once, and then it finds no a. Loop thread only.
 #pragma once
 
 #include <sys/types.h>
@@ -12,8 +12,10 @@
 #include <string>
 #include <unordered_map>
 #include <utility>
+#include <vector>
 
 #include "block/types.h"
+#include "fuseclient/requests/retry_notes.h"
 
 namespace mendfs::fuse {
 
@@ -28,6 +30,13 @@ class LastLookups {
     bool was_kept_under_other_name = false;
   };
 
+  /// Shares with earlier and later workers which renames are in their second attempt.
+  Result<void> attach(client::Ledger& ledger) {
+    MENDFS_TRY(const std::vector<pid_t> inherited, notes_.attach(ledger));
+    for (const pid_t thread : inherited) thread_of(thread).is_refused = true;
+    return {};
+  }
+
   /// Notes what the thread is about to be told. Returns whether it may just have come to the same inode by another
   /// name.
   bool is_found_twice(pid_t thread, Found found) {
@@ -41,13 +50,17 @@ class LastLookups {
     return is_twice;
   }
   /// Notes that the rename of the thread gets ESTALE.
-  void record_refusal(pid_t thread) { thread_of(thread) = {.last = {}, .is_refused = true}; }
+  void record_refusal(pid_t thread) {
+    thread_of(thread) = {.last = {}, .is_refused = true};
+    notes_.add(thread);
+  }
   bool is_second_attempt(pid_t thread) { return thread_of(thread).is_refused; }
   /// Call it when the thread finds nothing under a name, or changes a name. Its earlier lookups then belong to no
   /// rename.
   void forget(pid_t thread) {
     threads_.erase(thread);
     older_.erase(thread);
+    notes_.remove(thread);
   }
 
  private:
@@ -59,13 +72,17 @@ class LastLookups {
   };
 
   Thread& thread_of(pid_t thread) {
-    if (threads_.size() >= kThreadsMax) older_ = std::exchange(threads_, {});
+    if (threads_.size() >= kThreadsMax) {
+      for (const auto& [forgotten, state] : older_) notes_.remove(forgotten);
+      older_ = std::exchange(threads_, {});
+    }
     if (auto old = older_.extract(thread)) threads_.insert(std::move(old));
     return threads_[thread];
   }
 
   std::unordered_map<pid_t, Thread> threads_;
   std::unordered_map<pid_t, Thread> older_;
+  RetryNotes notes_{RetryNotes::Call::Rename};
 };
 
 }  // namespace mendfs::fuse

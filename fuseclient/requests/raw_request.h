@@ -4,10 +4,14 @@
 #include <linux/fuse.h>
 
 #include <algorithm>
+#include <cstdint>
 #include <cstring>
 #include <string_view>
 
 namespace mendfs::fuse {
+
+/// FUSE_COPY_FILE_RANGE_64, which the headers of Debian lack. libfuse 3.18 passes it to the handler of copy_file_range.
+constexpr std::uint32_t kCopyFileRange64 = 53;
 
 inline fuse_in_header header_of(std::string_view request) {
   fuse_in_header header{};
@@ -50,6 +54,7 @@ inline bool must_not_be_repeated(std::string_view request) {
     case FUSE_REMOVEXATTR:
     case FUSE_FALLOCATE:
     case FUSE_COPY_FILE_RANGE:
+    case kCopyFileRange64:
     case FUSE_IOCTL:
       return true;
     default:

@@ -104,10 +104,13 @@ void Requests::close() {
   }
 }
 
-Error Requests::translate(const Error& error, OnExists on_exists, bool is_abandoned) {
+Error Requests::translate(const Error& error, const Manner& manner, bool is_abandoned) const {
+  // After any other error for a name that it has cached, the kernel drops the name and detaches all mounts on and below
+  // it (fs/fuse/dir.c, fuse_dentry_revalidate()). When the mount is ending, live processes must not see EINTR.
+  if (manner.is_lookup && !closed_) return error;
   // The kernel may have asked for a page that others wait for too: for them EINTR would mean nothing.
   if (is_abandoned && error.code == ErrorCode::Interrupted) return {ErrorCode::Io, "nobody waits for it any more"};
-  if (error.code == ErrorCode::Exists && on_exists == OnExists::LookAgain)
+  if (error.code == ErrorCode::Exists && manner.on_exists == OnExists::LookAgain)
     return {ErrorCode::StaleHandle, error.message};
   return error;
 }

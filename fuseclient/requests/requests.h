@@ -41,6 +41,7 @@ class Requests {
   Loop& loop() { return loop_; }
   LastLookups& last_lookups() { return last_lookups_; }
   FolderNames& folder_names() { return folder_names_; }
+  SecondOpens& second_opens() { return second_opens_; }
   CutsUnderWay& cuts() { return cuts_; }
   /// In which one a thread waits for its answer. It may not have gone to sleep yet.
   Task<SystemCall> call_of(pid_t thread);
@@ -53,16 +54,22 @@ class Requests {
   void start(fuse_req_t request, Begin begin, Reply reply, OnExists on_exists = OnExists::Refuse) {
     start_as(request, {.on_exists = on_exists}, std::move(begin), std::move(reply));
   }
+  /// The same for a LOOKUP, which gets EINTR when nobody waits for it any more.
+  template <class Begin, class Reply>
+  void start_lookup(fuse_req_t request, Begin begin, Reply reply) {
+    start_as(request, {.is_lookup = true}, std::move(begin), std::move(reply));
+  }
   /// The same for what open(2) asks for in the end. `begin(Filesystem&, bool is_second)`: see second_opens.h.
   template <class Begin, class Reply>
   void start_open(fuse_req_t request, Begin begin, Reply reply, OnExists on_exists = OnExists::Refuse) {
-    const bool is_second = second_opens_.take(fuse_req_ctx(request)->pid);
+    const pid_t thread = fuse_req_ctx(request)->pid;
+    const bool is_second = second_opens_.take(thread);
     const Manner manner{.on_exists = on_exists,
                         .asked = is_second ? SecondOpens::Asked::SomethingElse : SecondOpens::Asked::FirstOpen};
     start_as(
         request, manner,
         [&](client::Filesystem& fs) { return give_handle(request, begin(fs, is_second), std::move(reply)); },
-        [](fuse_req_t) {});
+        [this, thread](fuse_req_t) { second_opens_.record_success(thread); });
   }
   /// The same for what may wait for other users, such as a lock: any signal ends the wait with EINTR.
   template <class Begin, class Reply>
@@ -86,6 +93,7 @@ class Requests {
   struct Manner {
     OnExists on_exists = OnExists::Refuse;
     bool is_interruptible = false;
+    bool is_lookup = false;
     SecondOpens::Asked asked = SecondOpens::Asked::SomethingElse;
   };
   struct Origin {
@@ -124,7 +132,7 @@ class Requests {
     scope_.spawn(run(this, request, origin, begin(filesystem_), std::move(reply)));
   }
   Origin origin_of(fuse_req_t request, Manner manner);
-  static Error translate(const Error& error, OnExists on_exists, bool is_abandoned);
+  Error translate(const Error& error, const Manner& manner, bool is_abandoned) const;
   static void on_signal(fuse_req_t request, void* id);
   void handle_signal(std::uint64_t id);
   void abandon_if_nobody_waits(Waiting* waiting);
@@ -146,7 +154,7 @@ class Requests {
     std::shared_ptr<client::Interrupt> interrupt = registration.entry().interrupt;
     Result<T> result = co_await client::Interrupt::run(std::move(interrupt), std::move(operation));
     if (!result.ok()) {
-      const Error error = translate(result.error(), origin.manner.on_exists, registration.entry().is_abandoned);
+      const Error error = self->translate(result.error(), origin.manner, registration.entry().is_abandoned);
       self->second_opens_.record_refusal(origin.thread, origin.manner.asked, error.code);
       self->refuse(request, error);
     } else if constexpr (std::is_void_v<T>) {

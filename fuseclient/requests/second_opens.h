@@ -9,8 +9,10 @@
 #include <sys/types.h>
 
 #include <unordered_set>
+#include <vector>
 
 #include "base/error.h"
+#include "fuseclient/requests/retry_notes.h"
 
 namespace mendfs::fuse {
 
@@ -18,18 +20,34 @@ class SecondOpens {
  public:
   enum class Asked { FirstOpen, SomethingElse };
 
-  /// The thread opens something. Whether that is for the second time.
+  /// Shares this knowledge with earlier and later workers.
+  Result<void> attach(client::Ledger& ledger) {
+    MENDFS_TRY(const std::vector<pid_t> inherited, notes_.attach(ledger));
+    threads_.insert(inherited.begin(), inherited.end());
+    return {};
+  }
+
+  /// The thread opens something. Whether that is for the second time. The note stays in the ledger until the open is
+  /// answered, since the kernel would send it to the next worker again.
   bool take(pid_t thread) { return threads_.erase(thread) > 0; }
-  /// The thread is refused something. Whatever it is, but for the ESTALE of a first open, it ends the system call.
+  void record_success(pid_t thread) {
+    if (!threads_.contains(thread)) notes_.remove(thread);
+  }
+  /// The thread is refused something. That ends the system call, except for the ESTALE of a first open, and for an ACL
+  /// that the kernel's permission check does not find.
   void record_refusal(pid_t thread, Asked asked, ErrorCode code) {
-    if (asked == Asked::FirstOpen && code == ErrorCode::StaleHandle)
+    if (asked == Asked::FirstOpen && code == ErrorCode::StaleHandle) {
       threads_.insert(thread);
-    else
+      notes_.add(thread);
+    } else if (code != ErrorCode::NoAttribute) {
       threads_.erase(thread);
+      notes_.remove(thread);
+    }
   }
 
  private:
   std::unordered_set<pid_t> threads_;
+  RetryNotes notes_{RetryNotes::Call::Open};
 };
 
 }  // namespace mendfs::fuse

@@ -153,7 +153,11 @@ void Session::carry_out(fuse_buf& buffer, std::string_view request) {
   if (waiting_room_ && waiting_room_->take(request)) return;
   auto& header = *static_cast<fuse_in_header*>(buffer.mem);
   calls_.received(header, loop_.now());
-  if (must_not_be_repeated(request)) return answer_raw(header.unique, EIO, {});
+  if (must_not_be_repeated(request)) {
+    requests_.second_opens().record_refusal(static_cast<pid_t>(header.pid), SecondOpens::Asked::SomethingElse,
+                                            ErrorCode::Io);
+    return answer_raw(header.unique, EIO, {});
+  }
   if (header.opcode == FUSE_INIT && !is_replaying_init_) events_.on_ready(std::string(request));
   // The dead worker may have taken the handle from the ledger. Too few writers would let a close skip its error.
   if (header.opcode == FUSE_RELEASE && is_resent(header))

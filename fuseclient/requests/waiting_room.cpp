@@ -83,21 +83,25 @@ std::deque<std::string> WaitingRoom::leave() {
   return requests;
 }
 
-bool WaitingRoom::is_over(const Waiting& waiting) const {
+int WaitingRoom::error_for(const Waiting& waiting) const {
   const fuse_in_header header = header_of(waiting.request);
-  if (header.opcode == FUSE_RELEASE || header.opcode == FUSE_INTERRUPT) return false;  // nobody waits for them
+  if (header.opcode == FUSE_RELEASE || header.opcode == FUSE_INTERRUPT) return 0;  // nobody waits for them
   const Duration waited = loop_.now() - waiting.since;
-  if (timeout_ > Duration::zero() && waited >= timeout_) return true;
   const ProcessState state = header.pid == 0 ? ProcessState::Alive : process_state(static_cast<pid_t>(header.pid));
-  return state == ProcessState::Leaving ? waited >= timing::kExitWaitMax : state != ProcessState::Alive;
+  const bool is_abandoned =
+      state == ProcessState::Leaving ? waited >= timing::kExitWaitMax : state != ProcessState::Alive;
+  // Only EINTR lets the kernel keep the name, and the mounts below it (Requests::translate()).
+  if (is_abandoned) return header.opcode == FUSE_LOOKUP ? EINTR : EIO;
+  return timeout_ > Duration::zero() && waited >= timeout_ ? EIO : 0;
 }
 
 Task<void> WaitingRoom::watch() {
   for (;;) {
     co_await sleep_for(loop_, timing::kCallerLookEvery);
     for (Waiting& waiting : waiting_) {
-      if (waiting.is_answered || !is_over(waiting)) continue;
-      answer_(header_of(waiting.request).unique, EIO, {});
+      const int error = waiting.is_answered ? 0 : error_for(waiting);
+      if (error == 0) continue;
+      answer_(header_of(waiting.request).unique, error, {});
       waiting.is_answered = true;
     }
     // A close still has to end the locks of its process. The kernel ignores the second answer.

@@ -38,7 +38,8 @@ class WaitingRoom {
   };
 
   bool stand_in(std::string_view request);
-  bool is_over(const Waiting& waiting) const;
+  /// The errno with which the request ends now, or 0 if it goes on waiting.
+  int error_for(const Waiting& waiting) const;
   Task<void> watch();
 
   Loop& loop_;

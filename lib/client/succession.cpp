@@ -77,7 +77,17 @@ void Filesystem::Succession::lose_bytes(const std::set<InodeNumber>& files) {
 /// Fails only if this program is too old. Then the keeper tries the one that is installed.
 Task<Result<protocol::OpenSessionRequest::Answer>> Filesystem::Succession::open_session(
     protocol::OpenSessionRequest request) {
+  std::vector<SessionId>& unfenced = parts_.note.unfenced;
+  const std::size_t inherited = unfenced.size();
   for (Retry retry(parts_.loop);;) {
+    if (request.call.session.is_zero() && !request.follows.is_zero()) {
+      // If this worker dies before the answer, the next one must fence the session. Otherwise the session would lapse
+      // like that of a vanished mount, for which deleted files are kept.
+      request.call.session = parts_.meta.new_session_id();
+      unfenced.resize(inherited);
+      unfenced.push_back(request.call.session);
+      parts_.inodes.ledger->put(0, parts_.note);
+    }
     Result<protocol::OpenSessionRequest::Answer> answer = co_await parts_.meta.open_session(request);
     if (answer || answer.code() == ErrorCode::NotSupported) co_return answer;
     parts_.log.warn("calls wait, as the filesystem cannot be reached reason=\"{}\"", answer.error().message);
@@ -132,12 +142,12 @@ void Filesystem::Succession::inherit_appends() {
 }
 
 /// This worker may die anywhere in between. The ledger always names a session that has the locks, and all to be fenced.
+/// Requires: open_session() has put the new session last among those.
 Task<Result<void>> Filesystem::Succession::bury(SessionId dead) {
   MountNote& note = parts_.note;
   const SessionId heir = parts_.meta.session();
   parts_.handles.doubt_names(parts_.loop.now() + timing::kCacheTrust);
   note.is_handed_over = false;
-  note.unfenced.push_back(heir);
   parts_.inodes.ledger->put(0, note);
 
   MENDFS_CO_TRY_VOID(co_await report_for(dead));
@@ -247,6 +257,9 @@ Task<Result<void>> Filesystem::Succession::fence(SessionId dead) {
 }
 
 Task<void> Filesystem::Succession::prepare_hand_over() {
+  // After a crash the kernel may still cache names from the dead worker, and the next worker would trust them.
+  const Time names_expire = parts_.handles.names_doubted_until();
+  if (parts_.loop.now() < names_expire) co_await sleep_until(parts_.loop, names_expire);
   parts_.watch.set_caching(false);
   parts_.background.spawn(parts_.read_times.tell());
   while (!parts_.forgetting.left().empty()) co_await sleep_for(parts_.loop, kHandOverLookEvery);

@@ -3,6 +3,7 @@
 
 #include "client/state/notes.h"
 #include "protocol/common/timing.h"
+#include "rpc/client.h"
 #include "tests/sim/cluster/by_path.h"
 #include "tests/sim/cluster/kept_mount.h"
 #include "tests/sim/cluster/small_files.h"
@@ -359,6 +360,65 @@ TEST_CASE("no worker serves while a dataserver may take a late write of the dead
   const Time begun = mount.world.now();
   mount.crash();
   CHECK(mount.world.now() - begun >= timing::kWriteGrant - timing::kHeartbeatEvery);
+}
+
+TEST_CASE("an upgrade after a crash waits until the kernel has dropped the dead worker's names", "[succession]") {
+  Workers mount;
+  const Time crashed = mount.world.now();
+  mount.crash();
+  REQUIRE(run(mount.world, mount.kept.hand_over()));
+  CHECK(mount.world.now() - crashed >= timing::kCacheTrust);
+}
+
+TEST_CASE("no session stays open, wherever the next worker dies too", "[succession]") {
+  Workers mount;
+  const auto session_count = [&] {
+    const Result<rpc::Value> status =
+        run(mount.world, rpc::call(mount.machine.env().network, mount.cluster.meta_address(), "ring.status", {},
+                                   mount.world.now() + 20s));
+    return rpc::structs(*status->get<rpc::Struct>(), "sessions").size();
+  };
+  const std::size_t before = session_count();
+  // The first lives that are long enough to open a session are too short to hear the answer.
+  int opened = 0;
+  for (Duration life = 250us; opened < 2; life += 250us) {
+    CAPTURE(life);
+    REQUIRE(life < 100ms);
+    mount.live_for(life);
+    mount.kept.kill();
+    mount.world.run_for(100ms);
+    if (session_count() > before) ++opened;
+    mount.crash();
+    REQUIRE(session_count() == before);
+  }
+}
+
+TEST_CASE("a handle that is released during a takeover does not return to the ledger", "[succession]") {
+  Workers mount;
+  REQUIRE(mount.lock(mount.fs(), mount.handle) == client::LockOutcome::Granted);
+  mount.kept.kill();
+  mount.world.run_for(kFaultFeltFor);  // The next worker has to note that the handle has lost its lock.
+  std::optional<Result<void>> started;
+  Scope scope;
+  scope.spawn(detail::keep_result(mount.kept.start_worker(), &started));
+  REQUIRE(mount.world.run_until([&] { return !mount.fs().written_files().empty(); }));
+  REQUIRE_FALSE(started.has_value());
+  // The front end does this for a release that has to wait until the worker serves.
+  const_cast<client::Ledger&>(mount.kept.ledger()).erase(client::NoteKind::Handle, mount.handle);
+  REQUIRE(mount.world.run_until([&] { return started.has_value(); }));
+  mount.crash();
+  CHECK(mount.fs().written_files().empty());
+}
+
+TEST_CASE("a worker that has not heard of the level yet drops no field from a note", "[succession]") {
+  std::vector<std::uint64_t> memory(200);
+  client::FileNote note;
+  note.attributes.layout.stripe_blocks = 1024;
+  for (const Level heard : {kLevel, kPromisedLevel}) {
+    const AtLevel level(heard);
+    client::Ledger(memory).put(7, note);
+  }
+  CHECK(client::Ledger(memory).read<client::FileNote>()->at(7).attributes.layout.stripe_blocks == 1024);
 }
 
 TEST_CASE("a ledger uses its memory again, and refuses to be read once it has overflowed", "[succession]") {

@@ -20,6 +20,7 @@ Ledger::Ledger(std::span<std::uint64_t> memory) : memory_(memory) {
     const std::uint64_t version = memory_[end_ + kCellVersion];
     version_ = std::max(version_, version);
     version == 0 ? release(end_) : list(end_);
+    if (version != 0) level_ = std::clamp(level_of_packed(bytes_at(end_)), level_, newest_level());
   }
 }
 

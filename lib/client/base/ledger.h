@@ -6,6 +6,7 @@
 // it, on its loop thread.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <cstddef>
 #include <cstdint>
@@ -19,7 +20,7 @@
 
 namespace mendfs::client {
 
-enum class NoteKind : std::uint16_t { Mount, File, Handle, Locks, Directory, FrontEnd };
+enum class NoteKind : std::uint16_t { Mount, File, Handle, Locks, Directory, FrontEnd, Retry };
 
 class Ledger {
  public:
@@ -30,9 +31,11 @@ class Ledger {
 
   template <class Note>
   void put(std::uint64_t key, const Note& note) {
-    put(Note::kKind, key, pack(note));
+    level_ = std::max(level_, level_in_use());
+    put(Note::kKind, key, pack(note, level_));
   }
   void erase(NoteKind kind, std::uint64_t key);
+  bool has(NoteKind kind, std::uint64_t key) const { return places_[static_cast<std::size_t>(kind)].contains(key); }
 
   /// All notes of one kind, by their keys.
   template <class Note>
@@ -61,6 +64,9 @@ class Ledger {
   std::span<std::uint64_t> memory_;
   Place end_ = kOverflowed + 1;  // of the last cell
   std::uint64_t version_ = 0;
+  /// The highest level of any note. A new worker rewrites notes before a metaserver has told it the filesystem's level,
+  /// and a lower level would drop fields from them.
+  Level level_ = kPromisedLevel;
   std::array<std::unordered_map<std::uint64_t, Place>, kKindsMax> places_;
   std::map<std::size_t, std::vector<Place>> free_;  // by their sizes
 };

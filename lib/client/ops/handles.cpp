@@ -74,7 +74,7 @@ Task<Result<Opened>> Handles::open(InodeNumber inode, OpenFlags flags, Came came
   Task<Result<Opened>> work = do_open(inode, flags, came, waiter.claim);
   Result<Opened> opened = co_await background_.run(std::move(work));
   waiter.is_taken = true;
-  if (opened) save(opened->handle, *handles_.at(opened->handle));
+  if (opened) enter_in_ledger(opened->handle);
   if (!opened || !flags.truncate) co_return opened;
   protocol::SetAttributesRequest cut;
   cut.inode = inode;
@@ -126,8 +126,8 @@ Task<Result<Opened>> Handles::do_open(InodeNumber inode, OpenFlags flags, Came c
   // Whoever gave up holds the inode no more: the last to let it go would wait for its pages, and the loop for him.
   if (claim->is_wanted) kernel_.finish_forgetting(inode);
   // Nobody can have come here by a name that still stands, unless by a descriptor of ours: the kernel looks again.
-  if (attributes.link_count == 0 && came == Came::ByName && (known == nullptr || known->use().handle_count == 0))
-    co_return Error{ErrorCode::StaleHandle, "the file has lost its name"};
+  const bool has_lost_name =
+      attributes.link_count == 0 && came == Came::ByName && (known == nullptr || known->use().handle_count == 0);
   const bool is_second = flags.write && !lock && inodes_.find(inode) != nullptr;
   const File file = inodes_.open(attributes, answer->change.epoch);
   Inodes::record_freeze(*file, freeze);
@@ -140,6 +140,11 @@ Task<Result<Opened>> Handles::do_open(InodeNumber inode, OpenFlags flags, Came c
   }
   if (answer->change.epoch < meta_.epoch()) watch_.look_again(file);
   Opened opened = add(file, flags);
+  if (has_lost_name) {
+    // The release removes the write mark, which would otherwise return with the file from the trash.
+    release(opened.handle);
+    co_return Error{ErrorCode::StaleHandle, "the file has lost its name"};
+  }
   opened.is_written_elsewhere = answer->reply.is_written_elsewhere;
   opened.is_unchanged = options_.keep_pages && kernel_.kept_pages.open(opened.handle, answer->reply);
   if (opened.is_unchanged)
@@ -158,7 +163,7 @@ Task<Result<Opened>> Handles::create(protocol::MakeRequest request, OpenFlags fl
   Task<Result<Opened>> work = do_create(std::move(request), flags, waiter.claim);
   Result<Opened> opened = co_await background_.run(std::move(work));
   waiter.is_taken = true;
-  if (opened) save(opened->handle, *handles_.at(opened->handle));
+  if (opened) enter_in_ledger(opened->handle);
   co_return opened;
 }
 
@@ -241,8 +246,14 @@ void Handles::forget_old_read_ahead() {
   for (const auto& [id, handle] : handles_) read_ahead_.forget_old(*handle);
 }
 
+void Handles::enter_in_ledger(HandleId id) {
+  if (inodes_.ledger != nullptr) inodes_.ledger->put(id, handles_.at(id)->note());
+}
+
+/// The front end erases a handle's note as soon as its release arrives, which may be in the middle of a takeover. If
+/// the note came back and this worker died, nobody would release the handle again.
 void Handles::save(HandleId id, const Handle& handle) {
-  if (inodes_.ledger != nullptr) inodes_.ledger->put(id, handle.note());
+  if (inodes_.ledger != nullptr && inodes_.ledger->has(NoteKind::Handle, id)) inodes_.ledger->put(id, handle.note());
 }
 
 Task<void> Handles::save_later(HandleId id) {

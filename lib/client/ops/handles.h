@@ -78,6 +78,7 @@ class Handles {
   static bool take_untold_loss(const File& file) { return std::exchange(file->use_.has_untold_loss, false); }
   /// Until then the kernel may have names that lead elsewhere, and of which the cache knows nothing.
   void doubt_names(Time until) { names_doubted_until_ = until; }
+  Time names_doubted_until() const { return names_doubted_until_; }
   /// The caller is about to return a loss. It leaves the ledger afterwards: the answer may die with the worker.
   void save_when_told(HandleId id) { background_.spawn(save_later(id)); }
   void save_all();
@@ -94,6 +95,7 @@ class Handles {
   Task<Result<Opened>> do_create(protocol::MakeRequest request, OpenFlags flags, std::shared_ptr<Claim> claim);
   Opened add(const File& file, const OpenFlags& flags);
   Task<void> close(File file);
+  void enter_in_ledger(HandleId id);
   void save(HandleId id, const Handle& handle);
   Task<void> save_later(HandleId id);
 

@@ -85,6 +85,7 @@ class MetaClient {
 
   /// Opens the session and keeps it: the one that `request` names, or else a new one.
   Task<Result<protocol::OpenSessionRequest::Answer>> open_session(protocol::OpenSessionRequest request);
+  SessionId new_session_id();
   /// Other processes have used the numbers of changes below this one.
   void number_from(std::uint64_t first) { next_sequence_ = first; }
   bool has_unanswered() const { return !unanswered_.empty(); }
@@ -166,7 +167,6 @@ class MetaClient {
   Task<void> replace_session();
   void learn(protocol::MetaReply& reply);
   void learn_view(protocol::MetaReply& reply);
-  SessionId new_session_id();
 
   Loop& loop_;
   Random& random_;

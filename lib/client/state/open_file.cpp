@@ -56,7 +56,7 @@ void OpenFile::learn(const protocol::Attributes& newer, std::uint64_t epoch) {
   // A later start of the metaserver knows less: it lost the end of its log in a power cut.
   const bool is_lost = epoch > attributes_.change >> kEpochShift;
   if (newer.change < attributes_.change && !is_lost) return;
-  if (newer.data() != attributes_.data()) {
+  if (newer.data() != attributes_.data() || newer.layout != attributes_.layout) {
     // What this mount was promised is older than the bytes there. What is unsynced stays so: a power cut may have taken
     // it before it was copied, and only the holders of the old place can tell.
     if (newer.layout == attributes_.layout)

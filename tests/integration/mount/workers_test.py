@@ -5,9 +5,11 @@ import fcntl
 import json
 import os
 import pathlib
+import re
 import shutil
 import signal
 import subprocess
+import time
 import unittest
 import urllib.request
 
@@ -225,6 +227,72 @@ class Crashes(WorkerScenario):
         with open(system.mnt / ".snap/then/file", "rb") as file:
             system.mounts[0].kill_worker()
             self.assertEqual(file.read(), b"old")
+
+    def test_a_file_keeps_its_stripes_through_two_crashes(self):
+        system = self.cluster()
+        mount = system.mounts[0]
+        settings = ("--block-size", "4K", "--stripe", "4M", "--audit", "off", "--copies", "3", "--write-min", "2")
+        self.assertEqual(mend("set", "--metaserver", system.metaserver.port, *settings, "/").returncode, 0)
+        user = self.ready_user(system, mount, """
+old = os.open("file", os.O_RDWR | os.O_CREAT)
+os.write(old, b"." * 65536)
+os.fsync(old)
+say("synced")
+input()
+try:
+    os.pwrite(old, b".", 0)
+except OSError:
+    pass  # It has waited for the dataservers until the crash.
+input()
+new = os.open("file", os.O_RDWR)
+os.pwrite(new, b"a" * 8192, 20480)
+try:
+    os.fsync(new)
+except OSError:
+    os.fsync(new)  # The first one reports the lost byte.
+""")
+        for server in system.dataservers:
+            server.signal(signal.SIGSTOP)
+        user.tell("write")
+        self.assertTrue(user.stands_still())
+        mount.kill_worker()
+        for server in system.dataservers:
+            server.signal(signal.SIGCONT)
+        eventually(lambda: "crashes=1" in mount.log.read_text(), "the second worker serves")
+        mount.kill_worker()
+        user.tell("open it again")
+        self.assertEqual(user.wait(), 0)
+        self.assertEqual((system.mount().path / "file").read_bytes(), b"." * 20480 + b"a" * 8192 + b"." * 36864)
+
+    def test_an_open_outlasts_two_crashes(self):
+        system = self.cluster()
+        mount = system.mounts[0]
+        (system.mnt / "file").write_text("content")
+        # For some seconds after a crash, the kernel has to look a cached name up again, and it does so only once.
+        user = self.ready_user(system, mount, """
+import select
+say("ready")
+while not select.select([0], [], [], 0.1)[0]:
+    os.stat("file")
+input()
+say("cached")
+input()
+say(open("file").read())
+""")
+        eventually(lambda: (system.mnt / "file").stat().st_ctime < time.time() - 2, "the kernel may cache the file")
+        user.tell("stop")
+        eventually(lambda: "cached" in user.said(), "the kernel has the name")
+        mount.kill_worker()
+        eventually(lambda: "crashes=1" in mount.log.read_text(), "the second worker serves")
+        system.metaserver.signal(signal.SIGSTOP)
+        user.tell("open")
+        self.assertTrue(user.stands_still())
+        mount.kill_worker()
+        system.metaserver.signal(signal.SIGCONT)
+        # Before Linux 6.9, a crash aborts every call that is under way.
+        if user.wait() != 0 and tuple(map(int, re.findall(r"\d+", os.uname().release)[:2])) < (6, 9):
+            self.skipTest("this kernel does not send requests again")
+        self.assertEqual(user.said()[-1], "content")
 
     def test_a_change_that_was_under_way_is_not_repeated(self):
         for options in ([], ["noresend"]):

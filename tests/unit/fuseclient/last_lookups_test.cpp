@@ -1,6 +1,8 @@
 #include "fuseclient/requests/last_lookups.h"
 
 #include <catch2/catch.hpp>
+#include <cstdint>
+#include <vector>
 
 namespace mendfs::fuse {
 namespace {
@@ -63,6 +65,25 @@ TEST_CASE("a rename is refused only once, however many parts of its path were re
   for (const LastLookups::Found& part : {outer, inner, file}) CHECK_FALSE(lookups.is_found_twice(kThread, part));
   lookups.forget(kThread);
   CHECK(lookups.is_found_twice(kThread, file));
+}
+
+TEST_CASE("later workers know of the second attempt of a rename", "[fuse]") {
+  std::vector<std::uint64_t> memory(100);
+  const auto as_next_worker = [&](const auto& work) {
+    client::Ledger ledger(memory);
+    LastLookups lookups;
+    REQUIRE(lookups.attach(ledger).ok());
+    work(lookups);
+  };
+  as_next_worker([](LastLookups& lookups) { lookups.record_refusal(kThread); });
+  const bool is_renamed = GENERATE(false, true);
+  as_next_worker([&](LastLookups& lookups) {
+    CHECK(lookups.is_second_attempt(kThread));
+    CHECK_FALSE(lookups.is_second_attempt(kThread + 1));
+    if (is_renamed) return lookups.forget(kThread);
+    for (pid_t other = 1000; other < 10'000; ++other) (void)lookups.is_found_twice(other, kSource);
+  });
+  as_next_worker([](LastLookups& lookups) { CHECK_FALSE(lookups.is_second_attempt(kThread)); });
 }
 
 }  // namespace mendfs::fuse

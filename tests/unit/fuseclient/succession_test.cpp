@@ -25,6 +25,7 @@ TEST_CASE("a request that is sent again is carried out only if that changes noth
   constexpr std::uint64_t kAgain = (std::uint64_t{1} << 63) + 2;
   CHECK(must_not_be_repeated(raw_request(FUSE_MKDIR, kAgain)));
   CHECK(must_not_be_repeated(raw_request(FUSE_WRITE, kAgain)));
+  CHECK(must_not_be_repeated(raw_request(kCopyFileRange64, kAgain)));
   CHECK_FALSE(must_not_be_repeated(raw_request(FUSE_MKDIR, 2)));
   CHECK_FALSE(must_not_be_repeated(raw_request(FUSE_READ, kAgain)));
   fuse_write_in of_a_mapping{};
