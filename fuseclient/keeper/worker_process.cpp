@@ -29,6 +29,8 @@ constexpr int kStatusLooks = 200;  // a millisecond apart
   std::ofstream(kOomFile) << manner.oom_score_adj;
   ::dup2(link, STDIN_FILENO);
   if (!manner.is_in_foreground) {
+    // The first worker starts while the keeper is still in its caller's session, whose signals must not reach it.
+    ::setsid();
     // Whoever has started the mount may read standard error to its end.
     ::dup2(STDOUT_FILENO, STDERR_FILENO);
     static_cast<void>(!::chdir("/"));

@@ -60,7 +60,6 @@ Background Background::fork() {
     exit_as_told(ends[0]);
   }
   ::close(ends[0]);
-  ::setsid();
   // Standard error stays until ready(): libfuse and fusermount3 complain there.
   use_null_device(STDIN_FILENO, STDOUT_FILENO);
   return Background(ends[1]);
@@ -79,6 +78,8 @@ void Background::ready(const std::string& pid_file) {
     print(fmt::format("mounted, but cannot write {}", pid_file));
   }
   if (parent_ < 0) return;
+  // Not earlier: while an automount is pending, autofs lets only the automounter's process group reach the mountpoint.
+  ::setsid();
   // The parent may have been killed meanwhile: the mount stands all the same.
   static_cast<void>(!::write(parent_, &kReady, 1));
   ::close(std::exchange(parent_, -1));

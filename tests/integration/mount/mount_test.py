@@ -1,5 +1,6 @@
 """fuseclient as a program: going into the background, refusing with a sentence, and coming to an end."""
 
+import contextlib
 import errno
 import os
 import pathlib
@@ -12,7 +13,7 @@ import urllib.request
 
 import cluster
 from cluster import BIN, Scenario, eventually, is_mounted
-from processes import DEADLINE
+from processes import DEADLINE, workers_of
 
 
 class Ends(Scenario):
@@ -36,6 +37,25 @@ class Ends(Scenario):
 
         subprocess.run(["fusermount3", "-u", str(mountpoint)], check=True)
         eventually(lambda: not pathlib.Path(f"/proc/{pid}").exists(), "it ends")
+
+    def test_it_stays_in_the_callers_process_group_until_it_has_mounted(self):
+        """During an automount, autofs lets only the automounter's process group reach the mountpoint."""
+        system = self.cluster(mount=False)
+        mountpoint, pid_file = system.directory / "background", system.directory / "pid"
+        mountpoint.mkdir()
+        os.mkfifo(pid_file)  # The keeper stops here, just after it has mounted.
+        command = [*system.mount_command(mountpoint), "--pid-file", pid_file, "--log-file", system.directory / "log"]
+        caller = subprocess.Popen([str(word) for word in command], start_new_session=True)
+        self.addCleanup(subprocess.run, ["fusermount3", "-u", "-z", str(mountpoint)])
+        eventually(lambda: is_mounted(mountpoint), "it is mounted")
+        groups = {}
+        for process in pathlib.Path("/proc").glob("[0-9]*"):
+            with contextlib.suppress(OSError):  # others come and go
+                groups[int(process.name)] = os.getpgid(int(process.name))
+        keeper = int(pid_file.read_text())
+        self.assertEqual(caller.wait(DEADLINE), 0)
+        self.assertEqual(groups[keeper], caller.pid)
+        self.assertNotIn(caller.pid, [os.getsid(pid) for pid in (keeper, *workers_of(keeper))])
 
     def test_its_log_goes_to_the_users_state_and_not_into_the_current_folder(self):
         system = self.cluster(mount=False)
