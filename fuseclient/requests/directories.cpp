@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "fuseclient/requests/deleted_inodes.h"
 #include "fuseclient/requests/directory_stream.h"
 #include "fuseclient/requests/operations.h"
 #include "fuseclient/requests/requests.h"
@@ -18,9 +19,11 @@ namespace {
 
 using client::Filesystem;
 
-void opendir(fuse_req_t request, fuse_ino_t, fuse_file_info* file) {
+void opendir(fuse_req_t request, fuse_ino_t inode, fuse_file_info* file) {
   file->fh = Session::of(request).directories().new_handle();
-  fuse_reply_open(request, file);
+  Requests::of(request).start(
+      request, [inode](Filesystem& fs) { return check_not_stale(fs, inode); },
+      [file = *file](fuse_req_t opened) { fuse_reply_open(opened, &file); });
 }
 
 void start_list(fuse_req_t request, fuse_ino_t inode, std::size_t size, off_t offset, const fuse_file_info* file,

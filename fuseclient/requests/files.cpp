@@ -6,9 +6,11 @@
 #include <optional>
 #include <utility>
 
+#include "fuseclient/requests/deleted_inodes.h"
 #include "fuseclient/requests/operations.h"
 #include "fuseclient/requests/requests.h"
 #include "fuseclient/requests/session.h"
+#include "fuseclient/requests/set_id_bits.h"
 #include "fuseclient/system/convert.h"
 
 namespace mendfs::fuse {
@@ -16,11 +18,24 @@ namespace {
 
 using client::Filesystem;
 
+/// The kernel's second attempt comes without a name to check, and may stem from the file handle of a deleted file.
+Task<Result<client::Opened>> open_again(Filesystem& fs, InodeNumber inode, client::OpenFlags flags) {
+  MENDFS_CO_TRY_VOID(co_await check_not_stale(fs, inode));
+  co_return co_await fs.open_found(inode, flags);
+}
+
+/// Runs an operation that changes the content of a file. It has not started yet.
+template <class T>
+Task<Result<T>> change_content(Filesystem& fs, InodeNumber inode, Caller caller, Task<Result<T>> operation) {
+  MENDFS_CO_TRY_VOID(co_await clear_set_id_bits(fs, inode, caller, FileChange::Content));
+  co_return co_await std::move(operation);
+}
+
 void open(fuse_req_t request, fuse_ino_t inode, fuse_file_info* file) {
   Requests::of(request).start_open(
       request,
       [inode, flags = to_open_flags(file->flags)](Filesystem& fs, bool is_second) {
-        return is_second ? fs.open_found(inode, flags) : fs.open(inode, flags);
+        return is_second ? open_again(fs, inode, flags) : fs.open(inode, flags);
       },
       [file = *file, inode](fuse_req_t opened_for, const client::Opened& opened) mutable {
         Filesystem& fs = Requests::of(opened_for).filesystem();
@@ -62,20 +77,23 @@ bool may_go_on(std::size_t size, off_t offset, bool is_past_cache) {
 void write(fuse_req_t request, fuse_ino_t inode, const char* bytes, std::size_t size, off_t offset,
            fuse_file_info* file) {
   Session& session = Session::of(request);
-  // The kernel asks for some of this by itself, but not for what is written past its cache.
   session.writing().wrote(inode, file->writepage != 0 ? 0 : fuse_req_ctx(request)->pid);
   if (file->writepage == 0) session.requests().cuts().record_write(inode);
   const client::WriteFlags flags{.from_page_cache = file->writepage != 0,
                                  .sync = (file->flags & O_DSYNC) != 0,
-                                 .by_stranger = file->writepage == 0 && fuse_req_ctx(request)->uid != 0,
                                  .append = (file->flags & O_APPEND) != 0,
                                  .may_go_on = may_go_on(size, offset, session.writes_past_cache(file->flags))};
   session.hasher().prepare(
       inode, static_cast<std::uint64_t>(offset), session.keep(bytes, size), client::block_size_of(file->fh),
-      [request, handle = file->fh, flags](client::PreparedWrite prepared) {
+      [request, inode, handle = file->fh, flags](client::PreparedWrite prepared) {
         Requests::of(request).start(
             request,
-            [handle, flags, &prepared](Filesystem& fs) { return fs.write(handle, std::move(prepared), flags); },
+            [&](Filesystem& fs) {
+              Task<Result<std::uint32_t>> writing = fs.write(handle, std::move(prepared), flags);
+              // As on a local disk, a store into a mapping leaves the mode alone.
+              if (flags.from_page_cache) return writing;
+              return change_content(fs, inode, caller_of(request), std::move(writing));
+            },
             [](fuse_req_t answered, std::uint32_t written) { fuse_reply_write(answered, written); });
       });
 }
@@ -124,8 +142,10 @@ void fallocate(fuse_req_t request, fuse_ino_t inode, int mode, off_t offset, off
   Session::of(request).writing().wrote(inode, fuse_req_ctx(request)->pid);
   Requests::of(request).start(
       request,
-      [handle = file->fh, allocate = *known, offset, length](Filesystem& fs) {
-        return fs.allocate(handle, allocate, static_cast<std::uint64_t>(offset), static_cast<std::uint64_t>(length));
+      [&](Filesystem& fs) {
+        return change_content(
+            fs, inode, caller_of(request),
+            fs.allocate(file->fh, *known, static_cast<std::uint64_t>(offset), static_cast<std::uint64_t>(length)));
       },
       reply_done);
 }
@@ -155,7 +175,8 @@ void copy_file_range(fuse_req_t request, fuse_ino_t, off_t from_offset, fuse_fil
   const client::FilePlace source{from->fh, static_cast<std::uint64_t>(from_offset)};
   const client::FilePlace target{to->fh, static_cast<std::uint64_t>(to_offset)};
   Requests::of(request).start(
-      request, [source, target, size](Filesystem& fs) { return fs.copy(source, target, size); },
+      request,
+      [&](Filesystem& fs) { return change_content(fs, to_inode, caller_of(request), fs.copy(source, target, size)); },
       [](fuse_req_t answered, std::uint64_t copied) { fuse_reply_write(answered, copied); });
 }
 

@@ -6,6 +6,7 @@
 #include <string>
 #include <utility>
 
+#include "fuseclient/requests/deleted_inodes.h"
 #include "fuseclient/requests/operations.h"
 #include "fuseclient/requests/requests.h"
 #include "fuseclient/requests/session.h"
@@ -58,6 +59,8 @@ Task<Result<Attributes>> look_up_for(Session& session, pid_t thread, InodeNumber
     lookups.forget(thread);
     co_return found;
   }
+  // The kernel looks up these two for a file handle of an inode that it does not have, so no descriptor refers to it.
+  if ((name == "." || name == "..") && is_deleted(*found)) co_return deleted_inode();
   const InodeNumber inode = found->inode;
   const FolderNames::Name old = requests.folder_names().name_of(inode).value_or(FolderNames::Name());
   const bool is_moved = old.parent != 0 && old.parent != parent;
@@ -86,7 +89,7 @@ Task<Result<Attributes>> look_up_for(Session& session, pid_t thread, InodeNumber
 void lookup(fuse_req_t request, fuse_ino_t parent, const char* name) {
   Session& session = Session::of(request);
   const pid_t thread = fuse_req_ctx(request)->pid;
-  session.requests().start(
+  session.requests().start_lookup(
       request, [&](Filesystem&) { return look_up_for(session, thread, parent, name); }, reply_entry(parent, name));
 }
 

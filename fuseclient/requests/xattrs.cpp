@@ -9,6 +9,7 @@
 
 #include "fuseclient/requests/operations.h"
 #include "fuseclient/requests/requests.h"
+#include "fuseclient/requests/set_id_bits.h"
 #include "fuseclient/system/convert.h"
 #include "protocol/meta/mode.h"
 #include "protocol/meta/mount_xattr.h"
@@ -70,6 +71,12 @@ void listxattr(fuse_req_t request, fuse_ino_t inode, std::size_t size) {
       });
 }
 
+Task<Result<void>> set_xattr(Filesystem& fs, protocol::SetXattrRequest change, Caller caller) {
+  if (change.name == protocol::kAccessAclName)
+    MENDFS_CO_TRY_VOID(co_await clear_set_id_bits(fs, change.inode, caller, FileChange::AccessAcl));
+  co_return co_await fs.set_xattr(std::move(change));
+}
+
 void setxattr(fuse_req_t request, fuse_ino_t inode, const char* name, const char* value, std::size_t size, int flags) {
   if (refuse_foreign_class(request, name) || refuse_storage_setting(request, name)) return;
   protocol::SetXattrRequest change;
@@ -79,7 +86,7 @@ void setxattr(fuse_req_t request, fuse_ino_t inode, const char* name, const char
   change.create = (flags & XATTR_CREATE) != 0;
   change.replace = (flags & XATTR_REPLACE) != 0;
   Requests::of(request).start(
-      request, [change = std::move(change)](Filesystem& fs) { return fs.set_xattr(change); }, reply_done);
+      request, [&](Filesystem& fs) { return set_xattr(fs, std::move(change), caller_of(request)); }, reply_done);
 }
 
 /// An ACL that is not there is removed without an error. The kernel also asks for this when an empty one is set.

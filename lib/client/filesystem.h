@@ -115,6 +115,18 @@ class Filesystem {
   /// Whether a call that is under way may have come to the inode by another name, which was kept and is gone since.
   bool was_kept_under_other_name(InodeNumber parent, const std::string& name, InodeNumber inode) const;
 
+  // For the checks that a front end makes before an operation.
+  /// Returns the attributes of a file that this mount has in use, without asking. They may be outdated.
+  std::optional<protocol::Attributes> last_known_attributes(InodeNumber inode) const;
+  /// As get_attributes(), but for a file in use it asks only if another mount has changed the file.
+  Task<Result<protocol::Attributes>> current_attributes(InodeNumber inode);
+  /// Has the front end forget attributes that it may keep, after a change whose answer it does not see.
+  void forget_given_attributes(InodeNumber inode);
+  /// Whether the file has a handle, or is about to get one.
+  bool is_open(InodeNumber inode) const;
+  /// The present time by the metaserver's clock, from which the times of files come.
+  WallTime metaserver_time() const;
+
   // Files. StaleHandle for a handle that is not open.
   /// Also StaleHandle: the name under which the inode was last given out leads elsewhere by now.
   Task<Result<Opened>> open(InodeNumber inode, OpenFlags flags);

@@ -1,10 +1,13 @@
 """What signals do to calls that wait for a server: nothing, unless they end the process (signal(7): disk I/O is not
 interrupted)."""
 
+import re
 import signal
+import urllib.request
 
 import cluster
 from cluster import Scenario, eventually
+from processes import DEADLINE
 
 # Calls by way of ctypes, as Python itself tries again after EINTR. A signal with a handler comes ten times a second.
 CALLS = """
@@ -85,6 +88,32 @@ os.read(file, 10)
             self.assertTrue(reader.stands_still())
             reader.signal(number)
             self.assertEqual(reader.wait(), -number)
+
+    def test_the_lookup_of_a_killed_process_gets_eintr(self):
+        """After any other error, Linux 6.1 drops the name and detaches the mounts below it."""
+        system = self.cluster(mount=False)
+        port = system.ports.take()
+        mount = system.mount(options=[f"metrics={port}"])
+
+        def lookup_errors():
+            with urllib.request.urlopen(f"http://127.0.0.1:{port}/metrics", timeout=DEADLINE) as answer:
+                return re.findall(r'errors_total{call="lookup",error="(EIO|EINTR)"}', answer.read().decode())
+
+        def kill_a_waiting_user():
+            """On a slow machine the kernel's attributes of the root expire, and it does not get to the lookup.
+            No cache answers for a ".snap"."""
+            system.metaserver.signal(signal.SIGCONT)
+            user = self.user(system, f"""
+os.stat({str(mount.path)!r})
+os.kill({system.metaserver.pid}, {signal.SIGSTOP.value})
+os.stat({str(mount.path / ".snap")!r})
+""")
+            if user.stands_still():
+                user.signal(signal.SIGTERM)
+            user.wait()
+            return lookup_errors()
+
+        self.assertEqual(eventually(kill_a_waiting_user, "a lookup is abandoned"), ["EINTR"])
 
     def test_a_started_program_does_not_wait_for_what_its_parent_wrote(self):
         system = self.cluster()
