@@ -100,7 +100,9 @@ TEST_CASE_METHOD(StripedFiles, "a scrub finds a block that the other replica has
     return cluster.store(both[1])->find(file.data(), {5, file.layout.striping(), 1})->at(0).state;
   };
   world.run_for(2s);
-  damage_top("base", 5, both[1], store::DamageMode::Delete);
+  // damage_top() opens the file, and the read that an open begins could find the damage and repair it.
+  const BlockRun forgotten{5, file.layout.striping(), 1};
+  REQUIRE(run(world, cluster.store(both[1])->damage(file.data(), forgotten, store::DamageMode::Delete, 1)).ok());
   world.run_for(20s);
   REQUIRE(state() == store::BlockState::Absent);
   human.scrub(both[0]);
