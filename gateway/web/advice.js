@@ -1,6 +1,7 @@
 // The metaserver's verdict, as the pages show it. Pure.
 const CLOCK_LEAD_MS = 50;
-const PAGES = { files: "files", dataservers: "servers", copies: "blocks", metaservers: "metadata", rescue: "servers" };
+const PAGES = { files: "files", dataservers: "servers", copies: "blocks", metaservers: "metadata", rescue: "servers",
+  space: "servers" };
 
 // People read "dataserver 0", as in mend and the logs. The gateway's routes and answers say "node1" for the same.
 export const serverName = (slot) => `dataserver ${slot.slot}`;

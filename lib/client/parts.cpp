@@ -26,7 +26,7 @@ Filesystem::Parts::Parts(Loop& its_loop, Network& its_network, Random& random, L
       read_times(loop, meta, inodes, !options.noatime && !options.read_only),
       servers(loop, network, meta, [this] { on_server_return(); }),
       syncer(loop, waits, servers, options.timeout),
-      sender(loop, waits, meta, inodes, servers, options.timeout),
+      sender(loop, network, waits, meta, inodes, servers, options.timeout),
       writer(loop, first_versions, sender, syncer,
              [this](const File& file, const Error& error) { on_loss(file, error); }),
       reporter(loop, background, meta, cache, inodes, writer),

@@ -111,8 +111,8 @@ Task<std::string> warn_of_crowded_trash(Servers* servers) {
   const answers::TrashStatus& trash = status->trash;
   if (!trash.gives_way_to) co_return std::string();
   co_return fmt::format(
-      "dataserver {} has less than 20 % free, so the trash reaches back less far: all but small files leave it early, "
-      "some within seconds. Make space, or add a dataserver",
+      "dataserver {} is almost out of space, so all but small files are purged from the trash early, "
+      "some within seconds. Delete files, or add a dataserver",
       *trash.gives_way_to);
 }
 
@@ -251,7 +251,7 @@ void add_set(CLI::App& group, Choice& choice) {
       ->type_name("on|off");
   protocol::FolderSettings& settings = options->settings;
   add_setting(app, "--trash", settings.trash, &parse_retention,
-              "Keep deleted and replaced files for so long, as in 24h or 7d, while the disks have 20 % free; off; or "
+              "Keep deleted and replaced files for so long, as in 24h or 7d, unless their space is needed; off; or "
               "inherit: as the folder above")
       ->type_name("TIME");
   add_setting(app, "--quota", settings.quota_bytes, &parse_quota,

@@ -12,6 +12,7 @@
 #include "metaserver/health/file_loss.h"
 #include "metaserver/health/hosts.h"
 #include "metaserver/placement/drain_plan.h"
+#include "metaserver/placement/space_meter.h"
 #include "metaserver/undo/trash_status.h"
 #include "rpc/answer.h"
 #include "rpc/arguments.h"
@@ -141,13 +142,41 @@ void HealthMethods::add_to(rpc::MethodTable& methods) {
                .handler = [this](Parameters parameters) { return loss(std::move(parameters)); }});
 }
 
+/// During the undo window of a restore the trash may not give its space back.
+Result<double> HealthMethods::purgeable_part(const DiskUse& disks) const {
+  if (gate_.is_closed()) return 0.0;
+  return part_in_trash(leading_.names, disks);
+}
+
+Result<void> HealthMethods::gather_space(const RingState& ring, Health& health) const {
+  const DiskUse disks(ring, *leading_.map.watch());
+  MENDFS_TRY(const double trash_part, purgeable_part(disks));
+  for (Health::Dataserver& server : health.dataservers) {
+    const double used = disks.used(server.slot);
+    server.trash_bytes = static_cast<std::uint64_t>(used * trash_part);
+    if (disks.is_member(server.slot)) server.live_share = used * (1 - trash_part) / disks.size(server.slot);
+  }
+  MENDFS_TRY(const std::vector<PoolRecord> pools, leading_.names.pools());
+  const std::optional<Space> space = shown_space(ring, disks, pools);
+  if (space && space->used > 0 && !space->is_partial) {
+    const auto used = static_cast<double>(space->used);
+    health.live_share = used * (1 - trash_part) / (used + static_cast<double>(space->free));
+  }
+  const RepairWaits waits = holders_.waits();
+  health.repair_lacks_room = !waits.requests.empty();
+  health.is_repair_at_limit = waits.is_at_limit;
+  return {};
+}
+
 std::uint64_t HealthMethods::drain_space_missing(const RingState& ring) const {
   const RingWatch& watch = *leading_.map.watch();
   if (ring.leaving.empty()) return 0;
   // Nobody knows what a dataserver that is away could take, and its absence is a finding of its own.
   const auto is_known = [&](Slot slot) { return ring.leaving.contains(slot) || watch.view(slot).reachable; };
   if (!std::ranges::all_of(ring.holders(), is_known)) return 0;
-  const std::optional<std::uint64_t> missing = space_missing(plan_, ring, watch, leading_.loop.now());
+  const Result<double> trash_part = purgeable_part(DiskUse(ring, watch));
+  const std::optional<std::uint64_t> missing =
+      space_missing(plan_, ring, watch, leading_.loop.now(), trash_part.ok() ? *trash_part : 0);
   return missing ? ((*missing >> 20) + 1) << 20 : 0;
 }
 
@@ -200,6 +229,7 @@ Result<Health> HealthMethods::gather() {
     for (const Slot slot : copies.holders) copies.complete += watch.is_source(slot, list, *ring) ? 1U : 0U;
     copies.has_no_source = watch.is_without_source(range, *ring);
   }
+  MENDFS_TRY_VOID(gather_space(*ring, found));
   return found;
 }
 

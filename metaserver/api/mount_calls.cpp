@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "base/assert.h"
-#include "metaserver/undo/trash_status.h"
 #include "protocol/common/timing.h"
 
 namespace mendfs::metaserver {
@@ -65,7 +64,7 @@ Task<Result<OpenSessionRequest::Answer>> MountCalls::open(OpenSessionRequest req
 Result<StatFsReply> MountCalls::stat_fs(const StatFsRequest& request) {
   StatFsReply reply;
   MENDFS_TRY(reply.inode_count, leading_.names.inode_count());
-  MENDFS_TRY(const std::optional<Space> space, space_.measure());
+  MENDFS_TRY(const std::optional<Space> space, space_.measure_shown(leading_.names));
   if (space) {
     // After a restore the trash may not give its space back.
     Space shown = *space;

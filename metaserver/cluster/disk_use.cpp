@@ -129,11 +129,19 @@ void DiskUse::count_copies_under_way(const RingState& ring, const RingWatch& wat
     const auto& last = watch.view(slot).last;
     if (!last) continue;
     double lacking = used(slot);
+    auto left_bytes = static_cast<double>(last->stored_bytes);
     for (const protocol::RangeProgress& held : last->ranges) {
+      left_bytes -= static_cast<double>(held.bytes);
       const HolderList* const list = ring.lists->find(held.range);
       if (list != nullptr && list->has(slot))
         lacking -= held.complete ? bytes(held.range) : static_cast<double>(held.bytes);
     }
+    // A dataserver that has just been taken back still reports its ranges as left. Their data is on its disk already.
+    double taken_back = 0;
+    for (const Range range : last->left)
+      if (const HolderList* const list = ring.lists->find(range); list != nullptr && list->has(slot))
+        taken_back += bytes(range);
+    lacking -= std::min(taken_back, std::max(left_bytes, 0.0));
     disks_[servers_[slot].disk].coming += std::max(lacking, 0.0);
   }
 }
@@ -147,8 +155,8 @@ double DiskUse::free(Slot slot) const { return std::max(disk(slot).free, 0.0) / 
 
 double DiskUse::free_now(Slot slot) const { return std::max(free(slot) - disk(slot).reclaimable, 0.0); }
 
-bool DiskUse::fits(Slot slot, double more, double part_kept) const {
-  return disk(slot).free - more >= disk(slot).size * part_kept;
+double DiskUse::lack(Slot slot, const RoomWanted& room) const {
+  return (disk(slot).size * room.part_kept - (disk(slot).free - room.bytes)) / disk(slot).sharers;
 }
 
 std::optional<double> DiskUse::mean_disk_size() const {
@@ -171,6 +179,14 @@ std::size_t DiskUse::count_disk_pairs(const std::vector<Slot>& slots) const {
 void DiskUse::give(Slot slot, Range range) {
   servers_[slot].used += bytes(range);
   disks_[servers_[slot].disk].free -= bytes(range);
+}
+
+void DiskUse::assume_deleted(double part) {
+  for (auto& [range, one_copy] : range_bytes_) one_copy -= one_copy * part;
+  for (Server& server : servers_) {
+    disks_[server.disk].free += server.used * part;
+    server.used -= server.used * part;
+  }
 }
 
 std::optional<Space> DiskUse::space(const Topology& topology, const Redundancy& setting) const {

@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <unordered_map>
 #include <vector>
@@ -20,6 +21,13 @@ struct Space {
   std::uint64_t free = 0;   // can be written
   bool is_partial = false;  // a dataserver has not answered this leader yet, and is left out
 };
+
+/// The room that a repair, a drain or a migration waits for on one dataserver, in the terms of DiskUse::fits().
+struct RoomWanted {
+  double bytes = 0;
+  double part_kept = 0;
+};
+using RoomRequests = std::multimap<Slot, RoomWanted>;
 
 class DiskUse {
  public:
@@ -48,7 +56,9 @@ class DiskUse {
   /// The same without any dead bytes.
   double free_now(Slot slot) const;
   /// Returns whether `more` bytes would leave `part_kept` of the dataserver's disk free.
-  bool fits(Slot slot, double more, double part_kept) const;
+  bool fits(Slot slot, double more, double part_kept) const { return lack(slot, {more, part_kept}) <= 0; }
+  /// Returns how many bytes the dataserver must free to have that room. The result is at most 0 if it has the room.
+  double lack(Slot slot, const RoomWanted& room) const;
 
   /// Returns the mean size of the members' disks, or nothing if they all share one.
   std::optional<double> mean_disk_size() const;
@@ -59,6 +69,8 @@ class DiskUse {
   void give(Slot slot, Range range);
   /// Notes that the dataserver's copy of the range is to go. Its space does not count as free yet.
   void take(Slot slot, Range range) { servers_[slot].used -= bytes(range); }
+  /// Changes all figures to what they would be after the deletion of this part of every range.
+  void assume_deleted(double part);
 
   /// Returns the space for files with this setting, or nothing if no member has answered yet.
   std::optional<Space> space(const Topology& topology, const Redundancy& setting) const;

@@ -23,7 +23,9 @@ constexpr std::uint64_t kBusyDiskMsMax = 400;
 constexpr std::uint64_t kJobWaitShownSeconds = 3;
 /// The first export of a large filesystem takes minutes.
 constexpr std::uint64_t kRescueBehindSecondsMax = 600;
+constexpr double kWarnedShare = 0.9;
 constexpr const char* kAboutRescue = "rescue";
+constexpr const char* kAboutSpace = "space";
 
 std::string counted(std::uint64_t count, const char* one, const char* several) {
   return fmt::format("{} {}", count, count == 1 ? one : several);
@@ -49,6 +51,7 @@ class Judge {
     judge_files();
     judge_metaservers();
     for (const Health::Dataserver& server : health_.dataservers) judge_presence(server);
+    judge_space();
     for (const Health::Dataserver& server : health_.dataservers) judge_disk(server);
     for (const Health::Dataserver& server : health_.dataservers) judge_speed(server);
     for (const Health::Dataserver& server : health_.dataservers) judge_writes(server);
@@ -242,6 +245,8 @@ class Judge {
       }
     }
     const char* meanwhile = "Reads and writes go on without it.";
+    if (std::ranges::any_of(health_.dataservers, [this](const Health::Dataserver& one) { return is_full(one); }))
+      meanwhile = "Files stay readable without it.";
     if (writes_wait) meanwhile = "Files stay readable. Writes to its blocks wait until then.";
     if (reads_wait)
       meanwhile = "Until then, some files cannot be read: no other server that is there has their blocks.";
@@ -292,14 +297,37 @@ class Judge {
       add(Busy, "dataservers", name + " takes no writes yet", "It has just started.");
   }
 
+  bool has_blocks(const Health::Dataserver& server) const {
+    const auto ranges = ranges_of_.find(server.slot);
+    return server.answers && server.total_bytes > 0 && ranges != ranges_of_.end() && !ranges->second.empty();
+  }
+
+  /// Writes wait for a purge of the trash, so a disk is full only if the trash cannot help.
+  bool is_full(const Health::Dataserver& server) const {
+    return has_blocks(server) && server.free_bytes + server.trash_bytes < protocol::full_below(server.total_bytes);
+  }
+
+  static int percent_of(double share) { return std::min(static_cast<int>(share * 100), 99); }
+
+  void judge_space() {
+    if (health_.live_share < kWarnedShare) return;
+    add(Warn, kAboutSpace, fmt::format("The filesystem is {} % full", percent_of(health_.live_share)),
+        "When it is full, writes get ENOSPC, and lost copies cannot be repaired. " + how_to_make_room());
+  }
+
+  /// A disk that other programs have filled is only a note, since its free tenth may be far more than mendfs needs.
   void judge_disk(const Health::Dataserver& server) {
-    if (!server.answers || server.total_bytes == 0 || ranges_of_[server.slot].empty()) return;
-    const std::uint64_t free_percent = server.free_bytes * 100 / server.total_bytes;
-    if (server.free_bytes < protocol::full_below(server.total_bytes))
+    if (!has_blocks(server)) return;
+    const double of_whole_disk =
+        1 - static_cast<double>(server.free_bytes + server.trash_bytes) / static_cast<double>(server.total_bytes);
+    const bool is_filled_by_files = server.live_share >= kWarnedShare;
+    if (is_full(server))
       add(Bad, "dataservers", fmt::format("The disk of dataserver {} is full", server.slot),
           "Writes to its blocks get ENOSPC. " + how_to_make_room());
-    else if (free_percent < 10)
-      add(Note, "dataservers", fmt::format("The disk of dataserver {} is {} % full", server.slot, 99 - free_percent),
+    else if (is_filled_by_files || of_whole_disk > kWarnedShare)
+      add(is_filled_by_files ? Warn : Note, kAboutSpace,
+          fmt::format("The disk of dataserver {} is {} % full", server.slot,
+                      percent_of(std::max(server.live_share, of_whole_disk))),
           "When it is full, writes to its blocks get ENOSPC. " + how_to_make_room());
   }
 
@@ -368,8 +396,8 @@ class Judge {
   void judge_trash() {
     if (!health_.is_trash_short) return;
     add(Note, "files", "The trash reaches back less far than was set",
-        health_.crowded ? fmt::format("Dataserver {} has less than 20 % free, so all but small files leave it early, "
-                                      "some within seconds. Make space, or add a dataserver.",
+        health_.crowded ? fmt::format("Dataserver {} is almost out of space, so all but small files are purged early, "
+                                      "some within seconds. Delete files, or add a dataserver.",
                                       *health_.crowded)
                         : "It had too little room, so files have left it early: `mend events` says when. Add a "
                           "dataserver, or set a shorter time.");
@@ -388,10 +416,17 @@ class Judge {
     if (std::ranges::none_of(health_.ranges, is_short)) return;
     const bool is_under_way = std::ranges::any_of(health_.dataservers, &Health::Dataserver::is_filling);
     const auto rests = [](const Health::Dataserver& server) { return server.answers && server.rest_seconds; };
-    add(is_under_way ? Busy : Warn, "copies", "Some blocks have fewer copies than they should",
-        std::ranges::any_of(health_.dataservers, rests)
-            ? "The slow disk catches up when it is tried again."
-            : "Other dataservers make them, if there are enough of them with space.");
+    std::string advice = "Other dataservers make them, if there are enough of them with space.";
+    if (std::ranges::any_of(health_.dataservers, rests))
+      advice = "The slow disk catches up when it is tried again.";
+    else if (health_.repair_lacks_room)
+      advice = "The repair waits for space on the disks that could take the copies. " + how_to_make_room();
+    else if (health_.is_repair_at_limit)
+      advice =
+          "The repair waits: more copies on hosts that already have one would not protect against the loss of a host, "
+          "so they stop at 80 % of a disk and leave the rest for writes. Bring back what is offline, or add a "
+          "dataserver.";
+    add(is_under_way ? Busy : Warn, "copies", "Some blocks have fewer copies than they should", std::move(advice));
   }
 
   const Health& health_;
@@ -411,7 +446,8 @@ const char* name_of(Finding::Level level) {
 
 std::string why_not_to_restart(const answers::Verdict& verdict) {
   for (const answers::Finding& finding : verdict.findings)
-    if (finding.level != name_of(Finding::Level::Note) && finding.about != kAboutRescue) return finding.title;
+    if (finding.level != name_of(Finding::Level::Note) && finding.about != kAboutRescue && finding.about != kAboutSpace)
+      return finding.title;
   return {};
 }
 

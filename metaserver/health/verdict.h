@@ -41,6 +41,8 @@ struct Health {
     std::string refusal = {};
     std::string directory = {};  // these two are empty if they are not known
     std::string unit = {};
+    double live_share = 0;          // of the space that it can use, the part that its copies take without the trash
+    std::uint64_t trash_bytes = 0;  // an estimate
   };
   /// Who holds a range.
   struct Copies {
@@ -73,6 +75,9 @@ struct Health {
   std::uint64_t space_missing = 0;          // for what the dataservers that are being emptied hold
   bool is_trash_short = false;              // these two as in TrashReach
   std::optional<Slot> crowded;
+  double live_share = 0;           // how full `df` shows the filesystem
+  bool repair_lacks_room = false;  // these two as in RepairWaits
+  bool is_repair_at_limit = false;
   /// The way back from a restore is open, and holds space.
   std::optional<std::int64_t> restore_hours_left;
   std::uint64_t held_by_snapshots = 0;  // bytes that no live file has
@@ -90,7 +95,7 @@ struct Finding {
     Note,  // all is well all the same
   };
   Level level = Level::Note;
-  std::string about;   // "files", "dataservers", "copies", "metaservers" or "rescue"
+  std::string about;   // "files", "dataservers", "copies", "metaservers", "rescue" or "space"
   std::string title;   // a sentence without its full stop
   std::string advice;  // whole sentences
 };

@@ -10,6 +10,7 @@
 #include "base/page_size.h"
 #include "base/rare.h"
 #include "metaserver/migrate/preconditions.h"
+#include "metaserver/migrate/room_to_migrate.h"
 #include "metaserver/placement/pool_plan.h"
 #include "protocol/common/timing.h"
 #include "protocol/meta/snapshot_numbers.h"
@@ -392,6 +393,7 @@ Task<Result<void>> Follower::move(InodeNumber folder, InodeNumber inode) {
   if (!chosen) {
     MENDFS_CO_TRY(const std::uint64_t used, co_await mover_.used_size(file));
     MENDFS_CO_TRY(chosen, choose_ring(used));
+    if (!chosen) MENDFS_CO_TRY_VOID(request_room_to_migrate(leading_, space_, folder, used, kSpaceKeptFree));
   }
   if (!chosen) co_return Error{ErrorCode::NoSpace, "the dataservers have no space for one more copy of it"};
   MENDFS_CO_TRY(const StorageSetting wanted, redundancy_.of(folder));

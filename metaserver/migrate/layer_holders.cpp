@@ -21,7 +21,6 @@ constexpr Duration kPiecePatience = std::chrono::seconds(30);
 /// This much may be stored twice until a merge ends.
 constexpr std::uint64_t kStoredTwiceMax = 2u << 20;
 constexpr double kFreeForPeople = 0.05;
-/// This stays above a fifth, below which the trash is emptied.
 constexpr double kFreeAfterLargeCopy = 0.25;
 
 /// One piece of each range brings a disk about this much at most.

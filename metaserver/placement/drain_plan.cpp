@@ -8,6 +8,9 @@
 namespace mendfs::metaserver {
 namespace {
 
+/// A drain does not count on this part of the data being purged: the smallest files stay in the trash.
+constexpr double kTrashPartLeft = 0.02;
+
 /// Returns the dataservers that are being emptied and have a copy of the range: its holders, and those that left the
 /// list when they failed.
 std::vector<Slot> leavers_of(const HolderList& list, const RingState& ring, const RingWatch& watch) {
@@ -32,9 +35,10 @@ std::vector<Slot> leavers_of(const HolderList& list, const RingState& ring, cons
 }  // namespace
 
 std::optional<std::uint64_t> space_missing(const PlanOptions& options, const RingState& ring, const RingWatch& watch,
-                                           Time now) {
+                                           Time now, double trash_part) {
   const Trust trust(options);
   RingLook look(options, trust, ring, watch, now);
+  look.disks.assume_deleted(std::max(trash_part - kTrashPartLeft, 0.0));
   std::vector<const HolderList*> lists;
   for (const auto& [range, list] : ring.lists->lists())
     if (!leavers_of(list, ring, watch).empty()) lists.push_back(&list);

@@ -11,9 +11,9 @@
 namespace mendfs::metaserver {
 
 /// Returns how many bytes of the dataservers in `ring.leaving` find no room on the others, or nothing if all their
-/// ranges do.
+/// ranges do. The trash is purged for a drain, so its part of the data (see part_in_trash()) needs no room.
 std::optional<std::uint64_t> space_missing(const PlanOptions& options, const RingState& ring, const RingWatch& watch,
-                                           Time now);
+                                           Time now, double trash_part = 0);
 
 /// Returns the changes that drop the unfinished copies which were begun for dataservers that now stay after all.
 std::vector<SetHolders::Change> without_half_made(const RingState& ring, const RingWatch& watch,

@@ -15,6 +15,8 @@ constexpr auto kSampleEvery = std::chrono::seconds(1);
 /// Writes to a disk that is so full will soon be refused. It need not have lasted as long, and no range is spared.
 constexpr double kPressedShare = 7.0 / 8;
 constexpr auto kPressedAfter = std::chrono::seconds(2);
+/// A disk that is so full may give a range to a host that has a copy of it already. No move fills a disk further.
+constexpr double kSheddingShare = 15.0 / 16;
 /// Shares of two disks that differ by less are even.
 constexpr double kDifferenceMin = 0.1;
 /// Afterwards the receiver has at most this part of the share that the giver had: so nothing is moved back.
@@ -117,7 +119,7 @@ class Evenness::Round {
   void relieve(Slot giver, const Swing& swing, bool is_pressed) {
     const DiskUse& disks = look_.disks;
     const double share = (disks.used(giver) - swing.less[giver]) / disks.size(giver);
-    std::optional<std::tuple<int, double, Range, Slot>> best;
+    std::optional<std::tuple<bool, int, double, Range, Slot>> best;
     for (const Slot taker : disks.members()) {
       const double own = (disks.used(taker) + swing.more[taker]) / disks.size(taker);
       const bool is_much = (share - own) * disks.size(taker) >= static_cast<double>(evenness_.options_.move_bytes_min);
@@ -126,7 +128,8 @@ class Evenness::Round {
       for (const HolderList* const list : held_[giver]) {
         const double after = own + disks.bytes(list->range) / disks.size(taker);
         if (after > share * kPartAfterMax || !may_move(*list, giver, taker, is_pressed)) continue;
-        const std::tuple rank(widening(list->range, giver, taker), own, list->range, taker);
+        const std::tuple rank(comes_closer(*list, giver, taker), widening(list->range, giver, taker), own, list->range,
+                              taker);
         if (!best || rank < *best) best = rank;
       }
     }
@@ -149,11 +152,19 @@ class Evenness::Round {
     if (disks.bytes(list.range) <= disks.used(giver) * kPartMovedMin) return false;
     const std::optional<Columns>& promised = kind_of(list).promised;
     if (!is_pressed && promised && is_as_promised(*promised, *look_.ring.lists, list)) return false;
-    const std::vector<Slot> before = list.slots();
     const std::vector<Slot> after = exchanged(list, giver, taker);
-    return look_.topology.keeps_hosts(list, after) &&
-           std::pair(look_.topology.crowding(after), disks.count_disk_pairs(after)) <=
-               std::pair(look_.topology.crowding(before), disks.count_disk_pairs(before));
+    if (!look_.topology.keeps_hosts(list, after)) return false;
+    return !comes_closer(list, giver, taker) ||
+           (disks.share(giver) > kSheddingShare && look_.topology.crowding(after) <= kind_of(list).tolerated &&
+            look_.may_shed(list, giver, after));
+  }
+
+  /// Whether more copies would share a rack, a host or a disk after the move.
+  bool comes_closer(const HolderList& list, Slot giver, Slot taker) const {
+    const auto closeness = [this](const std::vector<Slot>& slots) {
+      return std::pair(look_.topology.crowding(slots), look_.disks.count_disk_pairs(slots));
+    };
+    return closeness(exchanged(list, giver, taker)) > closeness(list.slots());
   }
 
   void begin_move(const HolderList& list, Slot taker) {

@@ -21,6 +21,7 @@ class HolderKeeper {
   void start(const PlanOptions& options);
   /// How long the dataserver still stays out of the lists that it has left for its slow disk. Nothing: it does not.
   std::optional<Duration> rest_left(Slot slot) const;
+  RepairWaits waits() const { return plan_ ? plan_->waits() : RepairWaits(); }
   /// An emptied dataserver does not leave while this says so.
   void keep_while(std::function<bool(Slot)> is_needed) { is_needed_ = std::move(is_needed); }
 

@@ -125,6 +125,13 @@ std::optional<std::vector<Slot>> with_other_primary(const RingLook& look, const 
   return std::nullopt;
 }
 
+/// As RingLook::choose(). If no dataserver is found, the look records what the copy waits for.
+std::optional<Slot> choose_or_wait(RingLook& look, const HolderList& list, Slot leaver, RingLook::Purpose purpose) {
+  const std::optional<Slot> chosen = look.choose(list, leaver, purpose);
+  if (!chosen) look.note_wait(list, leaver, purpose);
+  return chosen;
+}
+
 /// Returns a dataserver that is well, and says that it has left the list and still has its copy.
 std::optional<Slot> former_holder_of(const RingLook& look, const HolderList& list) {
   for (Slot slot = 0; slot < look.ring.slots.size(); ++slot)
@@ -163,6 +170,7 @@ std::vector<SetHolders::Change> HolderPlan::next(const RingState& ring, const Ri
     changes.push_back(
         {.range = list->range, .seen = list->number, .holders = primaries.order(*list, std::move(*holders), is_fit)});
   }
+  waits_ = look.waits;
   std::set<Slot> muted = look.muted;
   std::erase_if(muted, [&](Slot slot) { return !muted_.contains(slot) && is_call_due(look, slot); });
   muted_ = std::move(muted);
@@ -278,9 +286,10 @@ std::optional<std::vector<Slot>> HolderPlan::with_replacements(RingLook& look, c
   HolderList next = list;
   for (const Slot slot : failed) {
     if (!look.stays_away(slot)) continue;
-    const std::optional<Slot> other = look.choose(next, slot, purpose);
+    const std::optional<Slot> other = choose_or_wait(look, next, slot, purpose);
     if (!other) continue;
     const bool may_leave = look.topology.keeps_hosts(next, exchanged(next, slot, *other));
+    if (!may_leave) look.note_wait(next, slot, purpose);
     if (!may_leave && without(next.slots(), failed).size() >= list.copy_count) continue;
     look.give(*other, list.range);
     next.holders.push_back({.slot = *other, .since = 0});
@@ -312,11 +321,11 @@ std::optional<std::vector<Slot>> HolderPlan::with_one_more(RingLook& look, const
     }
     const bool is_overdue =
         look.now >= missing->second.since + options_.replace_after && !awaits_slow(look, missing->second);
-    if (!next && (!is_awaited || is_overdue)) next = look.choose(list, leaver, RingLook::Purpose::Repair);
+    if (!next && (!is_awaited || is_overdue)) next = choose_or_wait(look, list, leaver, RingLook::Purpose::Repair);
   } else {
     const auto leaver =
         std::find_if(holders.begin(), holders.end(), [&](Slot slot) { return look.ring.leaving.contains(slot); });
-    if (leaver != holders.end()) next = look.choose(list, *leaver, RingLook::Purpose::Drain);
+    if (leaver != holders.end()) next = choose_or_wait(look, list, *leaver, RingLook::Purpose::Drain);
   }
   if (!next) return std::nullopt;
   look.give(*next, list.range);

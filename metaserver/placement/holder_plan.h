@@ -36,6 +36,8 @@ class HolderPlan {
   const std::set<Slot>& not_to_be_called() const { return muted_; }
   /// It has left lists for its slow disk, and is taken back then. Nothing: it has not.
   std::optional<Time> rests_until(Slot slot, Time now) const { return trust_.rests_until(slot, now); }
+  /// Returns the copies that the last next() could not begin for lack of space.
+  const RepairWaits& waits() const { return waits_; }
 
  private:
   struct Missing {
@@ -58,6 +60,7 @@ class HolderPlan {
   SlowDisks slow_disks_;
   Evenness evenness_;
   std::set<Slot> muted_;
+  RepairWaits waits_;
 };
 
 }  // namespace mendfs::metaserver

@@ -29,6 +29,31 @@ void put_primaries_first(Columns& columns) {
   }
 }
 
+Crowding crowding_for_room(const Topology& topology, const DiskUse& disks, const Redundancy& setting, bool must_gain) {
+  const std::vector<Slot>& servers = disks.members();
+  const std::uint32_t copies = setting.copy_count;
+  std::vector<double> sizes(servers.empty() ? 0 : servers.back() + 1);
+  std::vector<double> room(sizes.size());
+  for (const Slot slot : servers) {
+    sizes[slot] = disks.size(slot);
+    room[slot] = disks.free(slot);
+  }
+  const double all = topology.writable(setting, servers, room);
+  const auto is_short = [&](auto apart) {
+    const double left = (topology.*apart)(copies, servers, room);
+    return left < (topology.*apart)(copies, servers, sizes) * kApartLeftMin &&
+           (!must_gain || left < all * kApartOfAllMin);
+  };
+  Crowding tolerated = topology.least_crowding(copies, servers);
+  if (!is_short(&Topology::writable_by_racks) && !is_short(&Topology::writable_by_hosts)) return tolerated;
+  tolerated.rack_pairs = UINT32_MAX;
+  if (is_short(&Topology::writable_by_hosts)) {
+    const auto beyond_minimum = static_cast<std::uint32_t>(copies - topology.hosts_needed(setting.write_min));
+    tolerated.host_pairs = std::max(tolerated.host_pairs, beyond_minimum);
+  }
+  return tolerated;
+}
+
 }  // namespace
 
 std::optional<Columns> promised_ring(const Topology& topology, const DiskUse& disks, std::uint32_t copy_count) {
@@ -56,27 +81,11 @@ bool is_as_promised(const Columns& promised, const HolderTable& lists, const Hol
 }
 
 Crowding tolerated_crowding(const Topology& topology, const DiskUse& disks, const Redundancy& setting) {
-  const std::vector<Slot>& servers = disks.members();
-  const std::uint32_t copies = setting.copy_count;
-  std::vector<double> sizes(servers.empty() ? 0 : servers.back() + 1);
-  std::vector<double> room(sizes.size());
-  for (const Slot slot : servers) {
-    sizes[slot] = disks.size(slot);
-    room[slot] = disks.free(slot);
-  }
-  const double all = topology.writable(setting, servers, room);
-  const auto is_short = [&](auto apart) {
-    const double left = (topology.*apart)(copies, servers, room);
-    return left < (topology.*apart)(copies, servers, sizes) * kApartLeftMin && left < all * kApartOfAllMin;
-  };
-  Crowding tolerated = topology.least_crowding(copies, servers);
-  if (!is_short(&Topology::writable_by_racks) && !is_short(&Topology::writable_by_hosts)) return tolerated;
-  tolerated.rack_pairs = UINT32_MAX;
-  if (is_short(&Topology::writable_by_hosts)) {
-    const auto beyond_minimum = static_cast<std::uint32_t>(copies - topology.hosts_needed(setting.write_min));
-    tolerated.host_pairs = std::max(tolerated.host_pairs, beyond_minimum);
-  }
-  return tolerated;
+  return crowding_for_room(topology, disks, setting, true);
+}
+
+Crowding most_tolerated_crowding(const Topology& topology, const DiskUse& disks, const Redundancy& setting) {
+  return crowding_for_room(topology, disks, setting, false);
 }
 
 /// A ring while it is drawn.

@@ -24,6 +24,8 @@ bool is_as_promised(const Columns& promised, const HolderTable& lists, const Hol
 /// Returns how close together copies may lie. A small rack or host is full long before the others. Shortly before that
 /// it is spared, so that the rest can be used; but not the hosts that the write minimum needs.
 Crowding tolerated_crowding(const Topology& topology, const DiskUse& disks, const Redundancy& setting);
+/// The same, even if closer copies would gain little room. Unlike tolerated_crowding(), it never falls as disks fill.
+Crowding most_tolerated_crowding(const Topology& topology, const DiskUse& disks, const Redundancy& setting);
 
 class RingDesign {
  public:

@@ -5,6 +5,8 @@
 #include <map>
 #include <tuple>
 
+#include "metaserver/placement/ring_design.h"
+
 namespace mendfs::metaserver {
 namespace {
 
@@ -16,6 +18,9 @@ constexpr auto kDiskWaitCounts = std::chrono::seconds(30);
 constexpr double kPartKept = 1.0 / 32;
 constexpr double kPartKeptBySpread = 1.0 / 16;
 constexpr double kPartOverbooked = 1.0 / 64;
+/// Of a disk: what a stopgap leaves free, and the most that any other repair does.
+constexpr double kPartKeptByStopgap = 1.0 / 5;
+constexpr double kPartKeptByRepairMax = 1.0 / 8;
 
 }  // namespace
 
@@ -46,6 +51,11 @@ RingLook::RingLook(const PlanOptions& options, const Trust& trust, const RingSta
     if (list.holders.size() > list.copy_count) expect_leaver(list);
   }
   blockers_ = find_blockers();
+  for (Slot slot = 0; slot < servers_.size(); ++slot)
+    if (!ring.cluster.addresses[slot].empty() && !ring.leaving.contains(slot) && has_failed(slot))
+      is_any_offline_ = true;
+  for (const Slot slot : disks.members())
+    mean_free_part_ += disks.free(slot) / disks.size(slot) / static_cast<double>(disks.members().size());
 }
 
 /// A new leader learns the size of a range from a holder that has all of it.
@@ -191,6 +201,45 @@ bool RingLook::may_inherit(Slot heir) const {
   return !ring.cluster.addresses[heir].empty() && !ring.leaving.contains(heir) && !stays_away(heir);
 }
 
+/// Whether the missing copy may be that of a dataserver which is offline, and which no administrator has given up.
+bool RingLook::may_come_back(Slot leaver, Purpose purpose) const {
+  return (purpose == Purpose::Rescue || purpose == Purpose::Repair) && is_any_offline_ &&
+         !ring.leaving.contains(leaver);
+}
+
+std::vector<Slot> RingLook::working_holders(const HolderList& list) const {
+  std::vector<Slot> working = list.slots();
+  std::erase_if(working, [this](Slot slot) { return has_failed(slot); });
+  return working;
+}
+
+/// A stopgap stands in for an offline dataserver on a host that has a copy already. It does not help against the loss
+/// of a host, so users need the space more. A copy that lets writes go on is no stopgap, and neither is the second
+/// copy in a cluster of one host.
+bool RingLook::is_stopgap(const HolderList& list, Slot leaver, Slot taker, Purpose purpose) const {
+  if (!may_come_back(leaver, purpose)) return false;
+  const std::vector<Slot> working = working_holders(list);
+  if (std::ranges::none_of(working, [&](Slot slot) { return topology.host(slot) == topology.host(taker); }))
+    return false;
+  const bool unblocks_writes =
+      working.size() < list.write_min && topology.count_hosts(working) >= topology.hosts_needed(list.write_min);
+  return !unblocks_writes && (topology.host_count() > 1 || working.size() > 1);
+}
+
+RoomWanted RingLook::room_for(const HolderList& list, Slot leaver, Slot taker, Purpose purpose) const {
+  RoomWanted room{.bytes = disks.bytes(list.range), .part_kept = kPartKept};
+  if (is_stopgap(list, leaver, taker, purpose)) {
+    room.part_kept = kPartKeptByStopgap;
+  } else if (purpose == Purpose::Repair && may_come_back(leaver, purpose)) {
+    // All copies of a dead disk head for the other disks of its host. If those fill up long before the rest, their
+    // files cannot grow although `df` shows room.
+    const std::vector<Slot> working = working_holders(list);
+    if (working.size() >= list.write_min && topology.count_hosts(working) > 1)
+      room.part_kept = std::clamp(mean_free_part_ / 2, kPartKept, kPartKeptByRepairMax);
+  }
+  return room;
+}
+
 std::optional<Slot> RingLook::choose(const HolderList& list, Slot leaver, Purpose purpose) const {
   const auto leaving = ring.leaving.find(leaver);
   const Slot heir = leaving == ring.leaving.end() ? LeavingRecord::kAnybody : leaving->second.heir;
@@ -209,6 +258,7 @@ std::optional<Slot> RingLook::choose(const HolderList& list, Slot leaver, Purpos
   std::optional<Rank> best;
   for (Slot slot = 0; slot < servers_.size(); ++slot) {
     if (list.has(slot) || !fits(slot, list.range, purpose)) continue;
+    if (disks.lack(slot, room_for(list, leaver, slot, purpose)) > 0) continue;
     const bool is_heir = slot == heir && may_inherit(heir);
     // The free space of one that has never answered this leader is a guess. Only an heir is trusted, since a
     // person has chosen it.
@@ -232,6 +282,38 @@ std::optional<Slot> RingLook::choose(const HolderList& list, Slot leaver, Purpos
   return best->slot;
 }
 
+void RingLook::note_wait(const HolderList& list, Slot leaver, Purpose purpose) {
+  std::optional<std::pair<Slot, RoomWanted>> nearest;
+  bool is_at_limit = false;
+  for (Slot slot = 0; slot < servers_.size(); ++slot) {
+    if (list.has(slot) || !is_well(slot)) continue;
+    const RoomWanted room = room_for(list, leaver, slot, purpose);
+    const double lack = disks.lack(slot, room);
+    if (is_stopgap(list, leaver, slot, purpose)) {
+      is_at_limit = is_at_limit || lack > 0;
+    } else if (topology.keeps_hosts(list, exchanged(list, leaver, slot))) {
+      if (lack <= 0) return;  // the dataserver is only busy
+      if (!nearest || lack < disks.lack(nearest->first, nearest->second)) nearest = {slot, room};
+    }
+  }
+  waits.is_at_limit = waits.is_at_limit || is_at_limit;
+  if (!nearest) return;
+  // Each dataserver is asked for its smallest copy only, so that the trash is purged one copy at a time.
+  const auto known = waits.requests.find(nearest->first);
+  if (known == waits.requests.end())
+    waits.requests.insert(*nearest);
+  else if (disks.lack(known->first, nearest->second) < disks.lack(known->first, known->second))
+    known->second = nearest->second;
+}
+
+/// The copies still survive the loss of a host. The answer must not change because the new copy takes space, or that
+/// copy would be dropped again as soon as it is complete.
+bool RingLook::may_shed(const HolderList& list, Slot giver, const std::vector<Slot>& others) const {
+  if (!is_overbooked(giver) || topology.count_hosts(others) < 2 || disks.count_disk_pairs(others) > 0) return false;
+  const Redundancy setting{.copy_count = list.copy_count, .write_min = list.write_min};
+  return topology.crowding(others) <= most_tolerated_crowding(topology, disks, setting);
+}
+
 void RingLook::give(Slot slot, Range range) {
   disks.give(slot, range);
   ++servers_[slot].held;
@@ -244,7 +326,8 @@ void RingLook::expect_leaver(const HolderList& list) {
     std::vector<Slot> others = list.slots();
     std::erase(others, holder.slot);
     return std::tuple(!topology.keeps_hosts(list, others), !ring.leaving.contains(holder.slot),
-                      topology.crowding(others), disks.count_disk_pairs(others), -disks.share(holder.slot));
+                      !may_shed(list, holder.slot, others), topology.crowding(others), disks.count_disk_pairs(others),
+                      -disks.share(holder.slot));
   };
   const Slot slot = std::ranges::min_element(list.holders, {}, rank)->slot;
   leavers_[list.range] = slot;

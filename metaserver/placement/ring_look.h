@@ -17,6 +17,12 @@ namespace mendfs::metaserver {
 /// The holders of the list, with `taker` in place of `leaver`, or beside them if that is none of them.
 std::vector<Slot> exchanged(const HolderList& list, Slot leaver, Slot taker);
 
+/// Why copies that are due cannot begin.
+struct RepairWaits {
+  RoomRequests requests;     // of repairs and drains that are worth a purge of the trash
+  bool is_at_limit = false;  // a stopgap (see RingLook::is_stopgap()) would fill a disk beyond 80 %
+};
+
 class RingLook {
  public:
   /// Keeps references to all of them.
@@ -69,6 +75,10 @@ class RingLook {
   /// Who takes a copy of the range in place of `leaver`: as far from the other copies as there is room, and then where
   /// the disk is emptiest. Nothing: nobody has room, or the best have enough to do.
   std::optional<Slot> choose(const HolderList& list, Slot leaver, Purpose purpose) const;
+  /// Records in `waits` what a copy waits for, if that is space. Call it when choose() has not helped.
+  void note_wait(const HolderList& list, Slot leaver, Purpose purpose);
+  /// Whether the disk of `giver` is so full that the range should live on `others`, even if these share a host.
+  bool may_shed(const HolderList& list, Slot giver, const std::vector<Slot>& others) const;
   /// From now on it counts as given.
   void give(Slot slot, Range range);
   /// Of a list with a holder too many: who goes once all are complete.
@@ -92,18 +102,25 @@ class RingLook {
   DiskUse disks;
   /// These answer, but block writes or slow them: they count as not well.
   std::set<Slot> muted;
+  RepairWaits waits;
 
  private:
   std::optional<Slot> awaited(const HolderList& list) const;
   std::set<Slot> find_blockers() const;
   bool may_inherit(Slot heir) const;
   bool is_size_awaited(const HolderList& list) const;
+  bool may_come_back(Slot leaver, Purpose purpose) const;
+  std::vector<Slot> working_holders(const HolderList& list) const;
+  bool is_stopgap(const HolderList& list, Slot leaver, Slot taker, Purpose purpose) const;
+  RoomWanted room_for(const HolderList& list, Slot leaver, Slot taker, Purpose purpose) const;
 
   const PlanOptions& options_;
   const Trust& trust_;
   std::vector<Server> servers_;
   std::map<Range, Slot> leavers_;
   std::set<Slot> blockers_;
+  bool is_any_offline_ = false;  // of the dataservers that are to stay
+  double mean_free_part_ = 0;
 };
 
 }  // namespace mendfs::metaserver

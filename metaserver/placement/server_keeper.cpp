@@ -11,6 +11,7 @@
 #include "base/page_size.h"
 #include "base/rare.h"
 #include "metaserver/placement/drain_plan.h"
+#include "metaserver/placement/space_meter.h"
 #include "protocol/common/timing.h"
 #include "protocol/control/control_call.h"
 
@@ -71,10 +72,11 @@ std::string advice_on_unheard(const RingState& ring, const RingWatch& watch) {
 
 /// Dataservers that are lost together are given up one at a time, and each may be the only other place for a copy of
 /// the next. So that they do not refuse each other in turn, it is enough that the rest has room for all of them.
-bool fits_without_unheard(const PlanOptions& options, RingState ring, const RingWatch& watch, Time now) {
+bool fits_without_unheard(const PlanOptions& options, RingState ring, const RingWatch& watch, Time now,
+                          double trash_part) {
   for (Slot slot = 0; slot < ring.slots.size(); ++slot)
     if (!ring.cluster.addresses[slot].empty() && !watch.view(slot).last) ring.leaving.try_emplace(slot);
-  return !space_missing(options, ring, watch, now);
+  return !space_missing(options, ring, watch, now, trash_part);
 }
 
 Error cannot_be_emptied(const std::vector<Slot>& slots, const Error& why) {
@@ -232,18 +234,17 @@ Result<void> ServerKeeper::check_space(const SetManyLeaving& command) {
     ring.leaving[server.slot] = {.heir = server.heir};
   }
   const RingWatch& watch = *leading_.map.watch();
-  const std::optional<std::uint64_t> missing = space_missing(options_, ring, watch, leading_.loop.now());
+  MENDFS_TRY(const double trash_part, part_in_trash(leading_.names, DiskUse(ring, watch)));
+  const std::optional<std::uint64_t> missing = space_missing(options_, ring, watch, leading_.loop.now(), trash_part);
   if (!missing) return {};
   const auto is_unheard = [&](const SetLeaving& server) { return !watch.view(server.slot).last; };
   if (std::ranges::all_of(command.servers, is_unheard) &&
-      fits_without_unheard(options_, ring, watch, leading_.loop.now()))
+      fits_without_unheard(options_, ring, watch, leading_.loop.now(), trash_part))
     return {};
-  MENDFS_TRY(const TrashTotals trash, leading_.names.trash_totals());
   return refused(
-      fmt::format("{}the disks of the others are too full, and {} of space is missing. Delete files{}, or add a "
+      fmt::format("{}the disks of the others are too full, and {} of space is missing. Delete files, or add a "
                   "dataserver first: mend server add HOST:PORT",
-                  advice_on_unheard(ring, watch), space_in_words(*missing),
-                  trash.count > 0 ? " and empty the trash (mend trash empty /)" : ""));
+                  advice_on_unheard(ring, watch), space_in_words(*missing)));
 }
 
 Task<Result<void>> ServerKeeper::drain(std::vector<Slot> slots) {

@@ -1,12 +1,19 @@
 // How much user data the dataservers have, and how much more they can take, by their last heartbeats. Loop thread only.
 #pragma once
 
+#include <map>
 #include <optional>
+#include <vector>
 
 #include "metaserver/cluster/cluster_map.h"
 #include "metaserver/cluster/disk_use.h"
 
 namespace mendfs::metaserver {
+
+/// As DiskUse::space(), but without the free space that writes cannot be relied on to reach. Moves and new rings even
+/// out the disks only until these are nearly full. The last part of each disk therefore counts only as far as any one
+/// new file can fill it. On disks that fill evenly, that is all of it.
+std::optional<Space> shown_space(const RingState& ring, const DiskUse& disks, const std::vector<PoolRecord>& pools);
 
 class SpaceMeter {
  public:
@@ -18,9 +25,27 @@ class SpaceMeter {
     if (!ring) return std::optional<Space>();
     return DiskUse(*ring, *map_.watch()).space(Topology(*ring), ring->setting);
   }
+  /// The same for `df`: see shown_space().
+  Result<std::optional<Space>> measure_shown(Namespace& names);
+
+  /// A migration waits for this room. The trash is purged for it, if that is enough. The request expires by itself.
+  void request_room(Slot slot, RoomWanted room, Time now);
+  RoomRequests room_requests(Time now) const;
 
  private:
+  struct Request {
+    RoomWanted room;
+    Time at{};
+  };
+
   ClusterMap& map_;
+  std::map<Slot, Request> requests_;
 };
+
+/// Counts the space that the trash takes as free.
+Result<Space> without_trash(Namespace& names, Space space);
+
+/// Returns the part of all stored bytes that belongs to the trash. It serves as the estimate for each disk too.
+Result<double> part_in_trash(Namespace& names, const DiskUse& disks);
 
 }  // namespace mendfs::metaserver

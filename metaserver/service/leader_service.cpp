@@ -15,6 +15,7 @@
 #include "metaserver/api/ring_methods.h"
 #include "metaserver/api/server_methods.h"
 #include "metaserver/api/share_methods.h"
+#include "metaserver/api/space_methods.h"
 #include "metaserver/api/upgrade_methods.h"
 #include "metaserver/api/user_methods.h"
 #include "metaserver/census/census_keeper.h"
@@ -67,7 +68,7 @@ struct LeaderService::Parts {
         locks(leading, delegations),
         sessions(leading, gate, calls, heartbeats, space, cuts, locks, clock, options.keep_left_open),
         truncates(leading, cuts),
-        trash(leading, gate, clock, options.plan, options.keep_left_open),
+        trash(leading, gate, clock, options.plan, options.keep_left_open, holders, space),
         census(leading, gate, calls, options.plan.census),
         mover(leading, cuts, sessions),
         follower(leading, held, space, sessions, redundancy, mover),
@@ -93,6 +94,7 @@ struct LeaderService::Parts {
         server_methods(leading, servers, redundancy, follower),
         export_methods(leading),
         load_methods(leading, sessions),
+        space_methods(leading, trash),
         upgrade_methods(leading, heartbeats, health),
         gateway_table(leading),
         user_methods(leading, gateway_table),
@@ -110,6 +112,7 @@ struct LeaderService::Parts {
     server_methods.add_to(methods);
     export_methods.add_to(methods);
     load_methods.add_to(methods);
+    space_methods.add_to(methods);
     upgrade_methods.add_to(methods);
     gateway_table.add_to(methods);
     user_methods.add_to(methods);
@@ -170,6 +173,7 @@ struct LeaderService::Parts {
   ServerMethods server_methods;
   ExportMethods export_methods;
   LoadMethods load_methods;
+  SpaceMethods space_methods;
   UpgradeMethods upgrade_methods;
   GatewayTable gateway_table;
   UserMethods user_methods;

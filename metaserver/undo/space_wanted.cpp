@@ -1,57 +1,75 @@
 #include "metaserver/undo/space_wanted.h"
 
 #include <algorithm>
-#include <vector>
 
 #include "block/placement.h"
-#include "metaserver/cluster/disk_use.h"
 
 namespace mendfs::metaserver {
 namespace {
 
-constexpr double kPartKeptFree = 0.2;
-constexpr double kFullBelowPart = 0.02;
+/// The reserve is a little more than the 64th of a disk below which placement takes the disk for full.
+constexpr double kReservePart = 0.02;
+/// A dataserver refuses a write that does not fit as a whole, so a small disk keeps room for the largest message.
+constexpr double kLargestWrite = 3 << 20;
+constexpr double kReservePartMax = 0.2;
+/// Purged space comes back after some seconds. A purge frees what recent writes would take, up to this part of the
+/// disk, so that a fast writer does not wait again at once.
+constexpr double kPurgedToPartMax = 1.0 / 8;
+/// Compaction leaves this part of a disk as dead bytes until the disk is all but full.
+constexpr double kDeadPartLeft = 1.0 / 32;
+/// Dead bytes may be spread too thinly to be freed. Writes need this much that is free already.
+constexpr double kWritablePart = 1.0 / 512;
+constexpr double kWritableMax = 1 << 30;
+constexpr double kWritablePartMax = 1.0 / 16;
 /// The dataservers keep this much for each other.
 constexpr double kFullBelowBytes = 16 << 20;
+/// The trash is not spread evenly. One disk may have this many times the mean part.
+constexpr double kTrashUnevenness = 1.25;
 constexpr double kTooLittlePart = 0.01;
 /// `df` counts the trash as free, so writes do not fail for more than this.
 constexpr double kTooLittleIfFull = 1 << 20;
 
-/// Returns the copies that nobody has been given yet, spread over those who could take them.
-SpaceWanted::Bytes copies_to_come(const RingState& ring, const RingWatch& watch, const DiskUse& use, Time given_up) {
-  SpaceWanted::Bytes coming;
-  const auto stays = [&](const Holder& holder) {
-    const SlotView& view = watch.view(holder.slot);
-    return use.is_member(holder.slot) && (view.reachable || view.since > given_up);
-  };
-  for (const auto& entry : ring.lists->lists()) {
-    const HolderList& list = entry.second;
-    const auto missing = static_cast<double>(list.copy_count - std::ranges::count_if(list.holders, stays));
-    if (missing <= 0) continue;
-    std::vector<Slot> heirs = use.members();
-    std::erase_if(heirs, [&](Slot slot) { return list.has(slot) || !watch.view(slot).reachable; });
-    double size = 0;
-    for (const Slot slot : heirs) size += use.size(slot);
-    for (const Slot slot : heirs)
-      coming[slot] += use.bytes(list.range) * std::min(1.0, missing * use.size(slot) / size);
+double writable_min(double size) {
+  return std::max(std::min(size * kWritablePartMax, kLargestWrite), std::min(size * kWritablePart, kWritableMax));
+}
+
+/// Returns what writes and compaction lack on the dataserver, or 0.
+double lack_of_writes(const DiskUse& use, Slot slot, double dead, double written) {
+  const double size = use.size(slot);
+  const double reserve = std::max(size * kReservePart, std::min(size * kReservePartMax, kLargestWrite));
+  const double free_soon = use.free_now(slot) + std::max(dead - size * kDeadPartLeft, 0.0);
+  double lack = 0;
+  if (free_soon < reserve) lack = std::max(reserve, std::min(reserve + written, size * kPurgedToPartMax)) - free_soon;
+  if (use.free(slot) < writable_min(size)) lack = std::max(lack, 2 * writable_min(size) - use.free(slot));
+  return lack;
+}
+
+/// Returns what the waiting copies lack on the dataserver, or 0. A copy counts only if the trash can make it fit.
+double lack_of_copies(const DiskUse& use, Slot slot, const SpaceWanted::Demand& demand) {
+  double most = 0;
+  for (auto [request, end] = demand.requests.equal_range(slot); request != end; ++request) {
+    const double lack = use.lack(slot, request->second);
+    const double in_trash = (use.used(slot) + request->second.bytes) * demand.trash_part * kTrashUnevenness;
+    if (lack <= in_trash) most = std::max(most, lack);
   }
-  return coming;
+  return most;
 }
 
 }  // namespace
 
-SpaceWanted::SpaceWanted(const RingState& ring, const RingWatch& watch, Time given_up) {
-  const DiskUse use(ring, watch);
-  Bytes coming = copies_to_come(ring, watch, use, given_up);
+SpaceWanted::SpaceWanted(const DiskUse& use, const RingWatch& watch, const Demand& demand) {
   for (const Slot slot : use.members()) {
     const SlotView& view = watch.view(slot);
-    if (!view.reachable || !view.last) continue;
-    const double free = use.free_now(slot) + static_cast<double>(view.last->dead_bytes);
-    const double lack = use.size(slot) * kPartKeptFree + coming[slot] - free;
-    if (free < std::max(kFullBelowBytes, use.size(slot) * kFullBelowPart)) full_.insert(slot);
+    // A dataserver that cannot measure its disk reports a size of 0, which is no shortage.
+    if (!view.reachable || !view.last || view.last->total_bytes == 0) continue;
+    const auto dead = static_cast<double>(view.last->dead_bytes);
+    const auto written = demand.written.find(slot);
+    const double lack = std::max(lack_of_writes(use, slot, dead, written == demand.written.end() ? 0 : written->second),
+                                 lack_of_copies(use, slot, demand));
+    if (use.free(slot) < std::max(kFullBelowBytes, writable_min(use.size(slot)))) full_.insert(slot);
     if (lack <= 0) continue;
     lacking_[slot] = lack;
-    margins_[slot] = use.size(slot) * kPartKeptFree + coming[slot];
+    margins_[slot] = use.free(slot) + lack;
     const double little = use.size(slot) * kTooLittlePart;
     too_little_ =
         std::min(too_little_, static_cast<std::uint64_t>(is_full(slot) ? std::min(little, kTooLittleIfFull) : little));

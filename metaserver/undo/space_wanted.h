@@ -1,5 +1,5 @@
-// How many bytes each dataserver lacks to have a fifth of its disk free. The trash has to give way so early: space
-// comes back seconds after a deletion, and a write waits no longer than that. Pure.
+// How many bytes of the trash each dataserver needs back. The trash is purged only for space that is needed now: a
+// small reserve for writes and compaction, and the room that a repair, a drain or a migration waits for. Pure.
 #pragma once
 
 #include <cstdint>
@@ -7,6 +7,7 @@
 #include <set>
 
 #include "block/holders.h"
+#include "metaserver/cluster/disk_use.h"
 #include "metaserver/cluster/ring_watch.h"
 
 namespace mendfs::metaserver {
@@ -16,9 +17,15 @@ class SpaceWanted {
   /// Bytes on the disks, by dataserver.
   using Bytes = std::map<Slot, double>;
 
-  /// What compaction can give back counts as free. The copies of those that leave, or are away since `given_up`, count
-  /// as stored by the others.
-  SpaceWanted(const RingState& ring, const RingWatch& watch, Time given_up);
+  /// What the leader knows beyond the last heartbeats.
+  struct Demand {
+    Bytes written = {};  // in about the last minute
+    RoomRequests requests = {};
+    double trash_part = 0;  // of all stored bytes
+  };
+
+  /// Copies that are under way count as complete. A dataserver that is offline adds nothing to what the others need.
+  SpaceWanted(const DiskUse& use, const RingWatch& watch, const Demand& demand);
 
   /// Lists only the dataservers that lack space.
   const Bytes& lacking() const { return lacking_; }

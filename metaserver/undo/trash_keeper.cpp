@@ -22,6 +22,8 @@ constexpr std::uint32_t kNamesCountedAtOnce = 512;
 /// while the file is open, so a write that waits must not depend on it.
 constexpr auto kFreedWithin = std::chrono::seconds(15);
 constexpr auto kFreedWithinIfFull = std::chrono::seconds(5);
+/// Purges for a full disk follow each other within this time, as long as the trash has anything there.
+constexpr auto kPurgeLasts = 2 * kFreedWithinIfFull;
 constexpr double kDoubtGrowsBy = 4;
 /// An entry that was passed frees space once its file loses its other name, which need not leave an entry.
 constexpr Duration kPassAgainAfter = std::chrono::seconds(60);
@@ -45,14 +47,24 @@ Result<std::optional<WallTime>> last_awaited_lapse(Namespace& names) {
 }  // namespace
 
 TrashKeeper::TrashKeeper(Leading& leading, const RestoreGate& gate, const RunningClock& clock, const PlanOptions& plan,
-                         Duration keep_left_open)
+                         Duration keep_left_open, const HolderKeeper& holders, const SpaceMeter& space)
     : leading_(leading),
       gate_(gate),
       clock_(clock),
       plan_(plan),
       left_open_for_(keep_left_open),
+      holders_(holders),
+      space_(space),
+      started_at_(leading.loop.now()),
       shares_(leading.names),
       job_(leading.jobs, {.name = "trash", .every = kTrashLookEvery}, [this] { return step(); }) {}
+
+bool TrashKeeper::is_purging_for(Slot slot) const {
+  const Time since = leading_.loop.now() - kPurgeLasts;
+  if (const auto purged = purged_at_.find(slot); purged != purged_at_.end()) return purged->second > since;
+  const Result<TrashTotals> totals = leading_.names.trash_totals();
+  return started_at_ > since && totals.ok() && totals->count > 0;
+}
 
 /// A write may wait for make_room(), so the error of another piece neither skips it nor delays it.
 Task<Result<Progress>> TrashKeeper::step() {
@@ -175,9 +187,16 @@ void TrashKeeper::end_doubt() {
   for (Freed& freed : freed_) freed.doubt = 0;
 }
 
-SpaceWanted TrashKeeper::space_wanted(const RingState& ring) {
+Result<SpaceWanted> TrashKeeper::space_wanted(const RingState& ring) {
   const Time now = leading_.loop.now();
-  SpaceWanted wanted(ring, *leading_.map.watch(), now - plan_.replace_after);
+  const DiskUse use(ring, *leading_.map.watch());
+  written_.note(*ring.lists, use, now);
+  SpaceWanted::Demand demand{.written = written_.bytes(), .requests = holders_.waits().requests};
+  demand.requests.merge(space_.room_requests(now));
+  if (!demand.requests.empty()) {
+    MENDFS_TRY(demand.trash_part, part_in_trash(leading_.names, use));
+  }
+  SpaceWanted wanted(use, *leading_.map.watch(), demand);
   if (wanted.lacking().empty()) end_doubt();
   for (const Freed& freed : freed_) {
     for (const auto& [slot, bytes] : freed.bytes) {
@@ -263,7 +282,7 @@ Task<Result<bool>> TrashKeeper::make_room() {
     co_return false;
   }
   MENDFS_CO_TRY(const SharedRing ring, leading_.map.state());
-  SpaceWanted wanted = space_wanted(*ring);
+  MENDFS_CO_TRY(SpaceWanted wanted, space_wanted(*ring));
   if (std::exchange(passed_lists_, ring->lists->newest()) != ring->lists->newest()) passed_.clear();
   if (wanted.lacking().empty()) co_return false;
   const Time now = leading_.loop.now();
@@ -278,7 +297,8 @@ Task<Result<bool>> TrashKeeper::make_room() {
   Turn& turn = *next;
   co_await shares_.load_page(turn.page);
   // Space may have come back meanwhile.
-  if (space_wanted(*ring).lacking().empty()) co_return false;
+  MENDFS_CO_TRY(const SpaceWanted still_wanted, space_wanted(*ring));
+  if (still_wanted.lacking().empty()) co_return false;
   MENDFS_CO_TRY(const std::vector<TrashRecord> entries, shares_.entries_in(turn.page, turn.after));
   DropTrash command;
   command.shortage = Shortage{wanted.lacking().begin()->first};
@@ -306,6 +326,7 @@ Task<Result<bool>> TrashKeeper::make_room() {
     MENDFS_CO_TRY_VOID(co_await drop(std::move(command)));
     MENDFS_ASSERT(freed_.empty() || freed_.back().at <= freed.at);
     freed_.push_back(std::move(freed));
+    for (const auto& [slot, id] : passed) purged_at_[slot] = now;
   }
   for (const auto& [slot, id] : passed) {
     std::uint64_t& through = passed_[{turn.uid, weight_min, slot}];

@@ -14,7 +14,10 @@
 #include "metaserver/cluster/leading.h"
 #include "metaserver/commit/restore_gate.h"
 #include "metaserver/commit/running_clock.h"
+#include "metaserver/placement/holder_keeper.h"
 #include "metaserver/placement/plan_options.h"
+#include "metaserver/placement/space_meter.h"
+#include "metaserver/undo/recent_writes.h"
 #include "metaserver/undo/space_wanted.h"
 #include "metaserver/undo/trash_shares.h"
 
@@ -24,7 +27,10 @@ class TrashKeeper {
  public:
   /// `keep_left_open`: a file that a lapsed session may have open stays at most so much longer.
   TrashKeeper(Leading& leading, const RestoreGate& gate, const RunningClock& clock, const PlanOptions& plan,
-              Duration keep_left_open);
+              Duration keep_left_open, const HolderKeeper& holders, const SpaceMeter& space);
+
+  /// Whether files were purged for this dataserver a moment ago, or this leader is too new to have begun.
+  bool is_purging_for(Slot slot) const;
 
  private:
   /// Dropped entries have freed this space, but the heartbeats do not show it yet.
@@ -54,7 +60,7 @@ class TrashKeeper {
 
   void end_doubt();
   void look_again_if_due(const SpaceWanted& wanted);
-  SpaceWanted space_wanted(const RingState& ring);
+  Result<SpaceWanted> space_wanted(const RingState& ring);
   std::optional<Turn> next_turn(const SpaceWanted& wanted, std::uint64_t small_kept);
   Result<bool> frees_space(const InodeRecord& file, const RingState& ring, SpaceWanted& wanted, Freed& freed);
   Task<Result<void>> drop(DropTrash command);
@@ -64,11 +70,16 @@ class TrashKeeper {
   const RunningClock& clock_;
   const PlanOptions plan_;
   const Duration left_open_for_;
+  const HolderKeeper& holders_;
+  const SpaceMeter& space_;
+  const Time started_at_;
   // One pass through the entries whose time is over by the wall clock.
   TrashEnd expired_through_;
   std::int64_t waiting_count_ = 0;  // they stay, by the running time
   Time next_pass_{};
   TrashShares shares_;
+  RecentWrites written_;
+  std::map<Slot, Time> purged_at_;
   std::deque<Freed> freed_;
   /// What a file with holes or shared layers frees is guessed: all that it could, divided by this. It grows each time
   /// that a shortage outlasts a guess. So a small shortage takes few of them, and many empty ones are soon passed.

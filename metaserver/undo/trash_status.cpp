@@ -17,7 +17,7 @@ Result<TrashReach> trash_reach(Namespace& names, ClusterMap& map, WallTime now) 
   TrashReach reach;
   MENDFS_TRY(const SharedRing ring, map.state());
   if (!ring || map.watch() == nullptr) return reach;
-  const SpaceWanted wanted(*ring, *map.watch(), Time::min());
+  const SpaceWanted wanted(DiskUse(*ring, *map.watch()), *map.watch(), {});
   if (!wanted.lacking().empty()) reach.crowded = wanted.lacking().begin()->first;
   MENDFS_TRY(const TrashTotals totals, names.trash_totals());
   MENDFS_TRY(const Duration retention, names.retention(kRootInode));
@@ -70,30 +70,6 @@ Result<answers::TrashStatus> describe_trash(Namespace& names, const TrashReach& 
   out.gives_way_to = reach.crowded;
   for (auto& [time, told] : by_time) out.events.push_back(std::move(told));
   return out;
-}
-
-Result<Space> without_trash(Namespace& names, Space space) {
-  MENDFS_TRY(const FolderRecord dense, names.folder(kTrashedFiles));
-  MENDFS_TRY(const FolderRecord sparse, names.folder(kTrashedSparseFiles));
-  MENDFS_TRY(const FolderRecord shared, names.folder(kTrashedSnapshotFiles));
-  if (dense.sums.files + sparse.sums.files + shared.sums.files == 0) return space;
-  MENDFS_TRY(const SnapshotTotals snapshots, names.snapshot_totals());
-  MENDFS_TRY(const FolderRecord root, names.folder(kRootInode));
-  MENDFS_TRY(const protocol::Attributes top, names.attributes(kRootInode));
-  // What is used has the digests in it, and what is free has not.
-  const double stored_per_byte = 1 + static_cast<double>(sizeof(Digest)) / top.layout.block_size;
-  const auto stored = [&](const FolderRecord& of) { return static_cast<double>(of.sums.bytes()) * stored_per_byte; };
-  const auto used = static_cast<double>(space.used);
-  // Sparse files count with as much of the used space as all other files cannot explain. What a snapshot may still have
-  // is not free.
-  const bool has_snapshots = snapshots.count > 0;
-  const double kept = stored(root) + (has_snapshots ? stored(shared) : 0);
-  const double unsure = stored(sparse) + (has_snapshots ? 0 : stored(shared));
-  const double unexplained = std::max(0.0, used - stored(dense) - kept);
-  const double trash = std::min(used, stored(dense) + std::min(unsure, unexplained));
-  space.used -= std::min(space.used, static_cast<std::uint64_t>(trash));
-  space.free += static_cast<std::uint64_t>(trash / stored_per_byte);
-  return space;
 }
 
 }  // namespace mendfs::metaserver

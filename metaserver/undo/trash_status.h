@@ -6,7 +6,6 @@
 
 #include "answers/cluster_status.h"
 #include "metaserver/cluster/cluster_map.h"
-#include "metaserver/cluster/disk_use.h"
 #include "metaserver/namespace/namespace.h"
 
 namespace mendfs::metaserver {
@@ -23,8 +22,5 @@ Result<TrashReach> trash_reach(Namespace& names, ClusterMap& map, WallTime now);
 
 /// The member "trash" of ring.status.
 Result<answers::TrashStatus> describe_trash(Namespace& names, const TrashReach& reach);
-
-/// Counts the space that the trash takes as free.
-Result<Space> without_trash(Namespace& names, Space space);
 
 }  // namespace mendfs::metaserver

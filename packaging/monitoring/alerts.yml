@@ -80,7 +80,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: The trash reaches back less far than was set
-          description: Deleted files leave it early while a disk has less than 20 % free. Make space, or add a dataserver.
+          description: Deleted files were purged early because their space was needed. Delete files, or add a dataserver.
 
       - alert: MendfsNoRescueCopy
         expr: mendfs_metaserver_rescue_behind_seconds >= 600

@@ -33,7 +33,7 @@ tests:
           - exp_labels: { severity: warning }
             exp_annotations:
               summary: The trash reaches back less far than was set
-              description: Deleted files leave it early while a disk has less than 20 % free. Make space, or add a dataserver.
+              description: Deleted files were purged early because their space was needed. Delete files, or add a dataserver.
       - eval_time: 30m
         alertname: MendfsCopiesShareHost
       - eval_time: 61m

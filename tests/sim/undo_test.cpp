@@ -175,6 +175,26 @@ TEST_CASE_METHOD(SmallLab, "many sparse files that free nothing let no write fai
   }
 }
 
+TEST_CASE_METHOD(SmallLab, "a write waits for as long as the trash is being purged", "[undo]") {
+  // Purged files free nothing while they are open.
+  std::vector<client::HandleId> handles;
+  for (int i = 0; i < 11; ++i) {
+    const std::string path = fmt::format("/lab/{}", i);
+    handles.push_back(done(files->open(file(path, std::string(60 << 10, 'x')), {})).handle);
+    remove(path);
+  }
+  file("/lab/fits", std::string(100 << 10, 'x'));
+  const std::unique_ptr<client::Filesystem> other = mount();
+  std::optional<Result<InodeNumber>> written;
+  Scope scope;
+  scope.spawn(detail::keep_result(make_path(*other, "/lab/new", kFile, std::string(200 << 10, 'x')), &written));
+  world.run_for(timing::kSpaceWait + 5s);
+  REQUIRE_FALSE(written.has_value());
+  for (const client::HandleId handle : handles) files->release(handle);
+  REQUIRE(world.run_until([&] { return written.has_value(); }, 60s));
+  CHECK(written->ok());
+}
+
 TEST_CASE_METHOD(SmallLab, "an entry gives way that had another name when space ran short", "[undo]") {
   protocol::LinkRequest link;
   link.inode = file("/lab/f", std::string(400 << 10, 'x'));
@@ -284,7 +304,7 @@ TEST_CASE("on a crowded disk small files stay until they are many, and the statu
     lab.file(fmt::format("/lab/{}", i), std::string(i == 0 ? 600 << 10 : 48 << 10, 'x'));
     lab.world.run_for(2s);
   }
-  CHECK_THAT(advice(), Catch::Contains("less than 20 % free"));
+  CHECK_THAT(advice(), Catch::Contains("is almost out of space"));
   lab.file("/lab/more", std::string(40 << 10, 'x'));
   for (std::size_t i = 0; i < 16; ++i) {
     lab.file(fmt::format("/{}", i), std::string(1000, 'x'));

@@ -21,6 +21,12 @@ class FullDisks {
     return now - since >= patience_;
   }
   void accept(Range range) { refused_since_.erase(range); }
+  /// The leader is freeing space for the range, so the patience begins anew.
+  void hear_of_freeing(Range range, Time now) { freeing_at_[range] = now; }
+  bool is_being_freed(Range range, Time now) const {
+    const auto heard = freeing_at_.find(range);
+    return heard != freeing_at_.end() && now - heard->second < patience_;
+  }
   /// Something was deleted or cut: it is worth waiting once more.
   void expect_space() { refused_since_.clear(); }
   /// Whether the last write to it was refused.
@@ -29,6 +35,7 @@ class FullDisks {
  private:
   Duration patience_;
   std::map<Range, Time> refused_since_;
+  std::map<Range, Time> freeing_at_;
 };
 
 }  // namespace mendfs::client

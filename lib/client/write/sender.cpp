@@ -4,12 +4,19 @@
 #include <string>
 #include <utility>
 
+#include "answers/space_status.h"
 #include "base/rare.h"
 #include "client/base/retry.h"
 #include "protocol/common/timing.h"
+#include "rpc/answer.h"
+#include "rpc/client.h"
 
 namespace mendfs::client {
 namespace {
+
+constexpr auto kSpaceAskEvery = std::chrono::seconds(2);
+/// Other writers may take all the space that is freed, so a write does not wait for a purge longer than this.
+constexpr auto kFreeingWaitMax = std::chrono::minutes(5);
 
 /// Why it is not to be sent any more.
 std::optional<Error> end_of(const Delivery& delivery, const Retry& retry) {
@@ -24,7 +31,9 @@ Error other_layers() { return {ErrorCode::Stale, "the file has other layers"}; }
 
 bool lacks_space(ErrorCode code) { return code == ErrorCode::NoSpace || code == ErrorCode::PartlyStored; }
 
-void record_failure(Delivery& delivery, ErrorCode code) {
+void record_failure(Delivery& delivery, Retry& retry, const Error& error) {
+  const ErrorCode code = error.code;
+  retry.failed(error.message);
   delivery.request.retry = true;
   if (code != ErrorCode::NoSpace) delivery.may_be_stored = true;
   if (!lacks_space(code)) delivery.full_since.reset();
@@ -112,8 +121,8 @@ Task<Result<protocol::WriteReply>> Sender::send(Delivery* delivery, std::shared_
     auto answer = co_await servers_.call(holders->primary(), std::move(copy), std::move(data),
                                          retry.deadline(timing::kWriteResendAfter));
     if (answer) co_return std::move(answer->reply);
-    retry.failed(answer.error().message);
-    record_failure(*delivery, answer.code());
+    record_failure(*delivery, retry, answer.error());
+    const Time next_attempt = retry.end_of_pause();
     switch (answer.code()) {
       case ErrorCode::Unavailable:
       case ErrorCode::OutcomeUnknown:
@@ -135,9 +144,9 @@ Task<Result<protocol::WriteReply>> Sender::send(Delivery* delivery, std::shared_
       }
       default:
         if (!lacks_space(answer.code())) co_return answer.error();
-        if (is_full(delivery)) co_return Error{ErrorCode::NoSpace, answer.error().message};
+        if (co_await is_full(delivery)) co_return Error{ErrorCode::NoSpace, answer.error().message};
     }
-    co_await retry.pause();
+    co_await sleep_until(loop_, next_attempt);
   }
 }
 
@@ -179,11 +188,33 @@ void Sender::begin_anew(protocol::WriteRequest* request) {
 }
 
 /// It was refused for want of space. Whether none is to be expected any more.
-bool Sender::is_full(Delivery* delivery) {
+Task<bool> Sender::is_full(Delivery* delivery) {
+  const Range range = delivery->range;
   const Time now = loop_.now();
   if (!delivery->full_since) delivery->full_since = now;
+  const Duration waited = now - *delivery->full_since;
   // Whoever renames files all the time must not keep the others waiting for ever.
-  return full_disks_.refuse(delivery->range, now) || now - *delivery->full_since >= timing::kSpaceWaitMax;
+  const bool is_late = full_disks_.refuse(range, now) || waited >= timing::kSpaceWaitMax;
+  const bool gives_up = is_late && !full_disks_.is_being_freed(range, now);
+  if (gives_up || now >= space_asked_at_[range] + kSpaceAskEvery) {
+    space_asked_at_[range] = now;
+    const bool is_being_freed = co_await is_space_being_freed(range);
+    if (is_being_freed) full_disks_.hear_of_freeing(range, loop_.now());
+  }
+  co_return is_late && (waited >= kFreeingWaitMax || !full_disks_.is_being_freed(range, loop_.now()));
+}
+
+/// Without a leader nothing is purged yet, so silence counts as yes. A refusal, as from an older leader, counts as no.
+Task<bool> Sender::is_space_being_freed(Range range) {
+  std::vector<rpc::Value> parameters;
+  parameters.emplace_back(std::int64_t{static_cast<std::uint32_t>(range)});
+  Address leader = meta_.metaservers().front();
+  const Time deadline = loop_.now() + attempt_limit(kSpaceAskEvery, timeout_, Duration::zero());
+  const Result<rpc::Value> answer =
+      co_await rpc::call(network_, std::move(leader), "space.status", std::move(parameters), deadline);
+  if (answer.code() == ErrorCode::Unavailable || answer.code() == ErrorCode::OutcomeUnknown) co_return true;
+  const Result<answers::SpaceStatus> status = rpc::from_answer<answers::SpaceStatus>(answer);
+  co_return status.ok() && status->is_being_freed;
 }
 
 void Sender::end(const Delivery& delivery, bool is_committed) {

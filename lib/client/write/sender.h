@@ -18,6 +18,7 @@
 #include "client/write/direct_write.h"
 #include "client/write/full_disks.h"
 #include "env/loop.h"
+#include "env/network.h"
 #include "env/task.h"
 #include "protocol/block/write_data.h"
 #include "protocol/common/timing.h"
@@ -51,8 +52,10 @@ struct Delivery {
 class Sender {
  public:
   /// `timeout`: as in Options.
-  Sender(Loop& loop, WaitLog& waits, MetaClient& meta, Inodes& inodes, Servers& servers, Duration timeout)
+  Sender(Loop& loop, Network& network, WaitLog& waits, MetaClient& meta, Inodes& inodes, Servers& servers,
+         Duration timeout)
       : loop_(loop),
+        network_(network),
         waits_(waits),
         meta_(meta),
         inodes_(inodes),
@@ -93,11 +96,13 @@ class Sender {
   Task<void> await_new_session(File file, Retry* retry);
   Task<Error> find_new_place(const Delivery* delivery);
   void begin_anew(protocol::WriteRequest* request);
-  bool is_full(Delivery* delivery);
+  Task<bool> is_full(Delivery* delivery);
+  Task<bool> is_space_being_freed(Range range);
   bool are_all_up(Range range) const;
   std::uint64_t answered_below() const { return unanswered_.empty() ? next_sequence_ : *unanswered_.begin(); }
 
   Loop& loop_;
+  Network& network_;
   WaitLog& waits_;
   MetaClient& meta_;
   Inodes& inodes_;
@@ -107,6 +112,7 @@ class Sender {
   std::multiset<std::uint64_t> unanswered_;                          // one for each message
   std::map<Slot, std::vector<protocol::CopiedPart>> on_all_copies_;  // by primary: until it is told
   FullDisks full_disks_;
+  std::map<Range, Time> space_asked_at_;
 };
 
 }  // namespace mendfs::client

@@ -310,8 +310,13 @@ class Space(WithTrash):
         for number in range(20):
             write_synced(self.mnt / f"small{number}", os.urandom(4096))
         write_synced(self.mnt / "large", os.urandom(shutil.disk_usage(self.mnt).total * 84 // 100))
-        eventually(lambda: "The trash reaches back less far" in self.said("status"), "the status tells")
-        self.assertIn("less than 20 % free", self.said("set", "--trash", "7d", self.mnt))
+        # The trash is purged below 3 MiB of free space.
+        with open(self.mnt / "large", "ab", buffering=0) as file:
+            while min(int(server.rpc.node.status()["free_bytes"]) for server in self.system.dataservers) > 2.5 * MIB:
+                file.write(os.urandom(MIB // 4))
+                os.fsync(file.fileno())
+        eventually(lambda: "The trash reaches back less far" in self.mend("status").stdout, "the status tells")
+        self.assertIn("is almost out of space", self.said("set", "--trash", "7d", self.mnt))
         for number in range(20):
             (self.mnt / f"small{number}").unlink()
         (self.mnt / "large").unlink()

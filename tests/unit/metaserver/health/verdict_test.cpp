@@ -161,7 +161,8 @@ TEST_CASE_METHOD(WellCluster, "files that could not be checked are not taken for
   CHECK_THAT(worst().advice, Contains("dataserver 2 does not say"));
 }
 
-TEST_CASE_METHOD(WellCluster, "a full disk is not well, and a nearly full one is a note", "[verdict]") {
+TEST_CASE_METHOD(WellCluster, "a full disk is not well, and one that other programs have nearly filled is a note",
+                 "[verdict]") {
   server(2).free_bytes = 50u << 20;
   CHECK(judge(health).is_well());
   CHECK(judge(health).findings.at(0).title == "The disk of dataserver 2 is 95 % full");
@@ -172,6 +173,38 @@ TEST_CASE_METHOD(WellCluster, "a full disk is not well, and a nearly full one is
   CHECK(judge(health).is_well());
   health.free_bytes = 0;
   CHECK(worst().title == "The disk of the metaserver that leads is full");
+}
+
+TEST_CASE_METHOD(WellCluster, "90 % full is a warning that holds up no upgrade", "[verdict]") {
+  double& share = GENERATE(false, true) ? health.live_share : server(2).live_share;
+  share = 0.89;
+  CHECK(judge(health).findings.empty());
+  share = 0.905;
+  CHECK_THAT(worst().title, Contains("is 90 % full"));
+  answers::Verdict told;
+  told.findings.push_back({name_of(worst().level), worst().about, worst().title, ""});
+  CHECK(why_not_to_restart(told).empty());
+}
+
+TEST_CASE_METHOD(WellCluster, "a disk that the trash has filled is well", "[verdict]") {
+  server(2).free_bytes = 0;
+  server(2).trash_bytes = server(2).total_bytes / 2;
+  CHECK(judge(health).findings.empty());
+}
+
+TEST_CASE_METHOD(WellCluster, "the status does not promise writes while a disk is full", "[verdict]") {
+  for (Health::Copies& range : health.ranges) range.write_min = 1;
+  lose(3);
+  server(2).free_bytes = 0;
+  for (const Finding& finding : judge(health).findings) CHECK_THAT(finding.advice, !Contains("writes go on"));
+}
+
+TEST_CASE_METHOD(WellCluster, "a repair that waits says for what", "[verdict]") {
+  health.ranges[0].complete = 1;
+  health.is_repair_at_limit = true;
+  CHECK_THAT(worst().advice, Contains("The repair waits") && Contains("80 %"));
+  health.repair_lacks_room = true;
+  CHECK_THAT(worst().advice, Contains("The repair waits for space"));
 }
 
 TEST_CASE_METHOD(WellCluster, "copies that lack are not well, although all servers answer", "[verdict]") {

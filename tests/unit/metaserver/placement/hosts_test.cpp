@@ -3,6 +3,7 @@
 
 #include "metaserver/placement/drain_plan.h"
 #include "metaserver/placement/ring_look.h"
+#include "metaserver/placement/space_meter.h"
 #include "tests/unit/metaserver/placement/cluster_model.h"
 
 namespace mendfs::metaserver {
@@ -21,6 +22,19 @@ std::optional<std::uint64_t> missing_for(const ClusterModel& model, const std::v
   RingState ring = model.ring;
   for (const Slot slot : slots) ring.leaving[slot] = {};
   return space_missing(model.options, ring, model.watch, model.now);
+}
+
+double shown_by_df(const ClusterModel& model) {
+  RingState ring = model.ring;
+  ring.setting = model.setting;
+  return static_cast<double>(shown_space(ring, DiskUse(ring, model.watch), model.state.pools)->free);
+}
+
+/// Returns how much one new file can take, at a thousandth of the capacity a second.
+double grow_one_file(ClusterModel& model, RingNumber file) {
+  const double before = model.written;
+  while (model.write(file, model.capacity() / 1000)) model.step();
+  return model.written - before;
 }
 
 }  // namespace
@@ -150,6 +164,72 @@ TEST_CASE("no copy is begun that would fill a disk", "[hosts]") {
   CHECK(model.fullest_after_a_move <= 31.0 / 32);
 }
 
+TEST_CASE("copies that protect against the loss of no host stop at 80 % of a disk", "[hosts]") {
+  ClusterModel model(hosts_with(3, {600, 600}), {.copy_count = 3, .write_min = 2});
+  fill_to(model, 0.7);
+  switch_host(model, "h2", false);
+  model.run(60);
+  CHECK_FALSE(model.waits().is_at_limit);
+  model.run(kUntilReplaced);
+  CHECK(model.moved > 0);
+  CHECK(model.fullest_after_a_move <= 0.8);
+  CHECK(model.waits().is_at_limit);
+  CHECK(model.waits().requests.empty());
+  SECTION("it is back") {
+    switch_host(model, "h2", true);
+    REQUIRE(model.settle());
+    CHECK(model.is_whole());
+    CHECK(model.count_sharing_a_host() == 0);
+    CHECK_FALSE(model.waits().is_at_limit);
+  }
+  SECTION("it is given up") {
+    model.ring.leaving[4] = model.ring.leaving[5] = {.heir = LeavingRecord::kAnybodyAtOnce};
+    REQUIRE(model.settle());
+    CHECK(model.fullest_after_a_move > 0.9);
+  }
+}
+
+TEST_CASE("a repair onto another host asks for room, but only after the delay", "[hosts]") {
+  ClusterModel model(hosts_with(4, {600}), {.copy_count = 3, .write_min = 2});
+  fill_to(model, 0.85);
+  model.servers[1].is_up = false;
+  model.run(60);
+  CHECK(model.waits().requests.empty());
+  model.run(kUntilReplaced);
+  CHECK(model.fullest_after_a_move > 0.9);
+  CHECK_FALSE(model.waits().requests.empty());
+}
+
+TEST_CASE("after a disk has died, a file can grow by most of what df shows", "[hosts]") {
+  ClusterModel model(hosts_with(3, {600, 600}), {.copy_count = 3, .write_min = 2});
+  fill_to(model, 0.6);
+  const RingNumber file = model.make_file();
+  model.servers[5].is_up = false;
+  model.run(kUntilReplaced);
+  CHECK(model.fullest_after_a_move <= 15.0 / 16);
+  const double shown = shown_by_df(model);
+  CHECK(grow_one_file(model, file) >= 0.7 * shown);
+  CHECK(model.settle());
+}
+
+TEST_CASE("df shows no more than one file can take of the last space on unequal disks", "[hosts]") {
+  std::vector<ModelDisk> disks = hosts_with(3, {2000, 2000});
+  disks.insert(disks.end(), 2, {.host = "small", .size = 500 * kMiB});
+  ClusterModel model(disks, {.copy_count = 3, .write_min = 2});
+  model.fill(kMiB, 20 * kMiB, GENERATE(0.9, 0.95) * model.capacity());
+  model.run(30);
+  const double shown = shown_by_df(model);
+  CHECK(shown > 0.02 * model.capacity());
+  CHECK(grow_one_file(model, model.make_file()) >= 0.9 * shown);
+}
+
+TEST_CASE("df shows all free space of disks that fill evenly", "[hosts]") {
+  ClusterModel model(hosts_with(3, {600, 600}), {.copy_count = 3, .write_min = 2});
+  fill_to(model, 0.95);
+  model.run(30);
+  CHECK(shown_by_df(model) >= 0.9 * (model.capacity() - model.written));
+}
+
 TEST_CASE("the space shown for four or five copies on two unequal hosts can be written", "[hosts]") {
   const double first_size = GENERATE(600.0, 3000.0);
   std::vector<ModelDisk> disks = hosts_with(1, {first_size, 600, 600});
@@ -182,6 +262,15 @@ TEST_CASE("a drain says beforehand whether it fits", "[hosts]") {
   CHECK(model.count_sharing_a_host() == 0);
   // The other disk of its host would have to take all, though the other host has as much room.
   CHECK(missing_for(model, {0}));
+}
+
+TEST_CASE("a drain counts on the space of the trash", "[hosts]") {
+  ClusterModel model(hosts_with(4, {600}));
+  fill_to(model, 0.9);
+  model.step();
+  model.ring.leaving[2] = {};
+  CHECK(space_missing(model.options, model.ring, model.watch, model.now, 0.1));
+  CHECK_FALSE(space_missing(model.options, model.ring, model.watch, model.now, 0.4));
 }
 
 TEST_CASE("a drain counts the copies of a dataserver that has left its lists", "[hosts]") {

@@ -1,7 +1,6 @@
-#include "metaserver/undo/trash_status.h"
-
 #include <catch2/catch.hpp>
 
+#include "metaserver/placement/space_meter.h"
 #include "tests/unit/metaserver/namespace/folder_fixture.h"
 
 namespace mendfs::metaserver::trash_status_test {

@@ -221,6 +221,8 @@ TEST_CASE("a write that waits for room while the one before it is lost leaves no
   REQUIRE(mount.cluster.world.run_until([&] { return second.has_value(); }, timing::kSpaceWait + 5s));
   CHECK(second->code() == ErrorCode::NoSpace);
   for (FakeStore& store : mount.cluster.stores) store.write_refusal.reset();
+  // Two messages are under way to the full range, and either may be the first to give up.
+  fill_range(mount, file.attributes.layout, 3);
   CHECK(mount.cluster.run(mount.filesystem->flush(file.handle)).code() == ErrorCode::NoSpace);
   CHECK(mount.cluster.run(mount.filesystem->get_attributes(file.attributes.inode))->size == 3 * 512);
 }

@@ -1,0 +1,111 @@
+#include "metaserver/undo/space_wanted.h"
+
+#include <catch2/catch.hpp>
+
+#include "metaserver/undo/recent_writes.h"
+
+namespace mendfs::metaserver {
+namespace {
+
+constexpr double kPercent = 160e9;  // of a disk of 16 TB
+
+/// Three hosts with a disk of 16 TB each, and one range with three copies.
+struct LargeDisks {
+  LargeDisks() {
+    for (Slot slot = 0; slot < 3; ++slot) {
+      ring.cluster.addresses.emplace_back("there");
+      ring.slots.emplace_back().location.host = "h" + std::to_string(slot);
+    }
+    hold({0, 1, 2});
+  }
+  void hold(const std::vector<Slot>& slots) {
+    HolderList list{Range{0}, 1, 3, 2, {}};
+    for (const Slot slot : slots) list.holders.push_back({slot, 0});
+    HolderTable lists;
+    lists.update(std::move(list));
+    ring.lists = std::make_shared<const HolderTable>(lists);
+  }
+  void fill(double percent, double dead_percent = 0) {
+    for (Slot slot = 0; slot < 3; ++slot) {
+      protocol::HeartbeatReply reply;
+      reply.disk_id = slot;
+      reply.total_bytes = static_cast<std::uint64_t>(100 * kPercent);
+      reply.stored_bytes = static_cast<std::uint64_t>(percent * kPercent);
+      reply.dead_bytes = static_cast<std::uint64_t>(dead_percent * kPercent);
+      reply.free_bytes = reply.total_bytes - reply.stored_bytes - reply.dead_bytes;
+      reply.ranges.push_back({.range = Range{0}, .complete = true, .list = 1, .bytes = reply.stored_bytes});
+      watch.heard(slot, std::move(reply), Time{});
+    }
+  }
+  /// In percent of the disk.
+  double lack(Slot slot, const SpaceWanted::Demand& demand = {}) const {
+    const SpaceWanted wanted(DiskUse(ring, watch), watch, demand);
+    return wanted.lacking().contains(slot) ? wanted.lacking().at(slot) / kPercent : 0;
+  }
+
+  RingState ring;
+  RingWatch watch{3, Time{}};
+};
+
+TEST_CASE_METHOD(LargeDisks, "the trash is purged only for the reserve, and then for a minute of writes", "[trash]") {
+  const SpaceWanted::Demand busy{.written = {{0, kPercent / 10}}};
+  fill(97.5);
+  CHECK(lack(0, busy) == 0);
+  fill(98.5);
+  CHECK(lack(0) == Approx(0.5));
+  CHECK(lack(0, busy) == Approx(0.6));
+}
+
+TEST_CASE_METHOD(LargeDisks, "dead bytes spare the trash, but not while writes are refused", "[trash]") {
+  fill(92, 7);
+  CHECK(lack(0) == 0);
+  fill(92, 8);
+  CHECK(lack(0) > 0);
+  CHECK(lack(0) < 0.1);
+}
+
+TEST_CASE_METHOD(LargeDisks, "no moment of a reboot purges the trash", "[trash]") {
+  fill(95);
+  protocol::HeartbeatReply back = *watch.view(2).last;
+  watch.missed(2, {ErrorCode::Unavailable, "off"}, Time{});
+  hold({0, 1});
+  CHECK(lack(0) == 0);
+  back.ranges.clear();
+  back.left = {Range{0}};
+  watch.heard(2, back, Time{});
+  CHECK(lack(2) == 0);
+  hold({0, 1, 2});
+  CHECK(lack(2) == 0);
+  // A disk that other data has filled meanwhile does lack the room.
+  back.stored_bytes = 0;
+  watch.heard(2, back, Time{});
+  CHECK(lack(2) > 0);
+}
+
+TEST_CASE_METHOD(LargeDisks, "a waiting copy purges the trash only if that makes it fit", "[trash]") {
+  fill(90);
+  SpaceWanted::Demand demand{.requests = {{0, {.bytes = 15 * kPercent, .part_kept = 0.03}}}, .trash_part = 0.2};
+  CHECK(lack(0, demand) == Approx(8));
+  CHECK(lack(1, demand) == 0);
+  demand.trash_part = 0.02;
+  CHECK(lack(0, demand) == 0);
+}
+
+TEST_CASE_METHOD(LargeDisks, "recent writes are those of about the last minute", "[trash]") {
+  RecentWrites recent;
+  Time now{std::chrono::hours(1)};
+  const auto pass = [&](int seconds, double from, double percent_per_second) {
+    for (int i = 0; i < seconds; ++i) {
+      fill(from + i * percent_per_second);
+      now += std::chrono::seconds(1);
+      recent.note(*ring.lists, DiskUse(ring, watch), now);
+    }
+  };
+  pass(300, 50, 0.01);
+  CHECK(recent.bytes().at(0) / kPercent == Approx(0.6).epsilon(0.05));
+  pass(300, 40, 0);
+  CHECK(recent.bytes().at(0) / kPercent < 0.01);
+}
+
+}  // namespace
+}  // namespace mendfs::metaserver
