@@ -107,7 +107,6 @@ struct Opened {
 struct WriteFlags {
   bool from_page_cache = false;  // written back from mmap'ed pages: O_APPEND does not move it
   bool sync = false;             // as if the handle had it: pwritev2(RWF_DSYNC)
-  bool by_stranger = false;      // somebody whose write takes a file's S_ISUID and S_ISGID away
   bool append = false;           // O_APPEND: the bytes go to the end, wherever the caller takes that to be
   bool may_go_on = false;        // the caller may have cut an append in two, and bring the rest next
   bool ignores_quotas = false;   // the bytes count there already, in files that the caller deletes next

@@ -1,7 +1,5 @@
 #include "client/ops/file_io.h"
 
-#include <sys/stat.h>
-
 #include <algorithm>
 #include <chrono>
 #include <optional>
@@ -166,20 +164,6 @@ Task<Result<void>> FileIo::check_quotas(File file, std::uint64_t more) {
   co_return Error{ErrorCode::OverQuota, "the quota of a folder has no room for this; delete files, or have it raised"};
 }
 
-/// S_ISGID without group execute means something else, and stays.
-Task<Result<void>> FileIo::clear_suid(File file) {
-  const std::uint32_t mode = file->attributes().mode;
-  constexpr std::uint32_t kRunsAsGroup = S_ISGID | S_IXGRP;
-  if ((mode & S_ISUID) == 0 && (mode & kRunsAsGroup) != kRunsAsGroup) co_return Result<void>{};
-  protocol::SetAttributesRequest request;
-  request.inode = file->inode;
-  request.clear_suid = true;
-  const Result<protocol::Attributes> cleared = co_await setter_.set_attributes(std::move(request), nullptr);
-  if (!cleared) co_return cleared.error();
-  cache_.forget_given(file->inode);
-  co_return Result<void>{};
-}
-
 /// While the turn lives, the file ends where this mount takes it to end.
 Task<Result<std::shared_ptr<const Appends::Turn>>> FileIo::find_end(File file) {
   for (;;) {
@@ -198,7 +182,6 @@ Task<Result<std::uint32_t>> FileIo::write(HandleId id, PreparedWrite bytes, Writ
   if (bytes.data.empty()) co_return std::uint32_t{0};
   if (const std::optional<Error> loss = handle->loss_for_write()) co_return *loss;
   const std::shared_ptr<const Error> loss_before = file->use().last_loss;
-  if (flags.by_stranger) MENDFS_CO_TRY_VOID(co_await clear_suid(file));
   if (!flags.from_page_cache && (file->attributes().mode & protocol::kHasCapability) != 0)
     MENDFS_CO_TRY_VOID(co_await drop_capability(file));
   // Whether a holder is away is known only with a connection to it.

@@ -70,7 +70,6 @@ class FileIo {
   Task<Result<void>> ask_for_room(File file);
   Task<void> ask_for_room_and_tell(File file, Promise<Unit> done);
   Task<Result<void>> check_quotas(File file, std::uint64_t more);
-  Task<Result<void>> clear_suid(File file);
   Task<Result<std::shared_ptr<const Appends::Turn>>> find_end(File file);
   Task<Result<void>> make_hole(std::shared_ptr<Handle> handle, std::uint64_t offset, std::uint64_t end);
   Task<Result<void>> grow(std::shared_ptr<Handle> handle, std::uint64_t end);
