@@ -28,6 +28,14 @@ groups:
           summary: The metaserver {{ $labels.instance }} does not answer
           description: Start it again. Without it, or without most of a group, names cannot be looked up.
 
+      - alert: MendfsScrapeFails
+        expr: up{job="mendfs", part!="metaserver"} == 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: Prometheus cannot scrape the {{ $labels.part }} {{ $labels.instance }}
+          description: No alert about it can fire, such as that of a full disk. Check that it runs, and that Prometheus reaches its port.
+
       - alert: MendfsDataserverDown
         expr: mendfs_metaserver_dataserver_up == 0
         for: 1m

@@ -192,6 +192,25 @@ tests:
               summary: No metaserver takes changes
               description: "`mend status` says why."
 
+  - interval: 1m
+    input_series:
+      - series: 'up{job="mendfs", part="dataserver", instance="h1:9101"}'
+        values: "0+0x6"
+      - series: 'up{job="mendfs", part="gateway", instance="h1:5000"}'
+        values: "1+0x6"
+      - series: 'up{job="mendfs", part="metaserver", instance="h1:9100"}'
+        values: "0+0x6"
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: MendfsScrapeFails
+      - eval_time: 6m
+        alertname: MendfsScrapeFails
+        exp_alerts:
+          - exp_labels: { severity: warning, job: mendfs, part: dataserver, instance: "h1:9101" }
+            exp_annotations:
+              summary: Prometheus cannot scrape the dataserver h1:9101
+              description: No alert about it can fire, such as that of a full disk. Check that it runs, and that Prometheus reaches its port.
+
   # The leader changes after two minutes, and one scrape finds none.
   - interval: 1m
     input_series:
