@@ -12,6 +12,7 @@
 #include "metaserver/health/file_loss.h"
 #include "metaserver/health/hosts.h"
 #include "metaserver/placement/drain_plan.h"
+#include "metaserver/placement/own_settings.h"
 #include "metaserver/placement/space_meter.h"
 #include "metaserver/undo/trash_status.h"
 #include "rpc/answer.h"
@@ -208,6 +209,8 @@ Result<Health> HealthMethods::gather() {
   }
   found.is_set_up_by_join = disk_names_.are_set_up_by_join();
   found.jobs = leading_.jobs.states();
+  MENDFS_TRY(found.single_copy_folders, count_single_copy_folders(leading_.names));
+  found.restore_keeps_hold = gate_.keeps_held_snapshot();
   found.is_trash_short = trash.is_short();
   found.crowded = trash.crowded;
   const RingWatch& watch = *leading_.map.watch();

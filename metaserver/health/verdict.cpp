@@ -63,6 +63,7 @@ class Judge {
     judge_group_size();
     judge_trash();
     judge_mirrors();
+    judge_single_copies();
     for (Finding& finding : judge_hosts(health_)) found_.push_back(std::move(finding));
     if (!health_.unchecked.empty())
       add(Busy, "files", "Not all files have been checked",
@@ -117,6 +118,14 @@ class Judge {
         add(Note, "files", fmt::format("The newest snapshot that {} has received lacks files", one.path),
             "Its source could not read them. `mend damaged` lists them there.");
     }
+  }
+
+  /// The status is public, so this names no folder. A single dataserver cannot hold more copies.
+  void judge_single_copies() {
+    if (health_.single_copy_folders == 0 || health_.dataservers.size() < 2) return;
+    add(Note, "copies", counted(health_.single_copy_folders, "folder keeps", "folders keep") + " only one copy",
+        "Files there are lost when one disk fails. `mend set --list` shows where this is set, and `mend set --copies N "
+        "FOLDER` changes it. Subfolders and deleted folders in the trash are counted too.");
   }
 
   void judge_metaservers() {
@@ -374,6 +383,13 @@ class Judge {
 
   void judge_restore() {
     if (!health_.restore_hours_left) return;
+    if (health_.restore_keeps_hold) {
+      add(Note, "files", "The undo window of a restore stays open for a held snapshot",
+          "The restore has dropped a held snapshot, so the window does not expire, and nothing that was stored before "
+          "the restore is freed. If the restore was the right one, `mend checkpoint accept` says how to give the "
+          "snapshot up.");
+      return;
+    }
     const auto hours = static_cast<std::uint64_t>(std::max<std::int64_t>(*health_.restore_hours_left, 1));
     const bool is_short = std::ranges::any_of(health_.dataservers, [](const Health::Dataserver& server) {
       return server.answers && server.free_bytes < server.total_bytes / 5;

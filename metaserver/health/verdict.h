@@ -85,6 +85,8 @@ struct Health {
   std::uint64_t unreadable_in_trash = 0;           // not among these
   std::uint64_t unreadable_in_held_snapshots = 0;  // likewise
   std::string unchecked;                           // why there may be more of them; empty: all were counted
+  std::uint64_t single_copy_folders = 0;
+  bool restore_keeps_hold = false;  // as RestoreGate::keeps_held_snapshot()
 };
 
 struct Finding {

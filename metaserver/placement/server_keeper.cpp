@@ -169,6 +169,7 @@ Task<Result<void>> ServerKeeper::limit_copies(std::uint32_t server_count) {
   const auto has_more = [&](const auto& known) { return known.second.copy_count > server_count; };
   if (std::none_of(ring.lists->lists().begin(), ring.lists->lists().end(), has_more)) co_return Result<void>();
   MENDFS_CO_TRY(const TrashTotals trash, leading_.names.trash_totals());
+  MENDFS_CO_TRY(const SnapshotTotals snapshots, leading_.names.snapshot_totals());
   std::uint32_t copies_in_trash = 0;
   for (InodeNumber after = 0;;) {
     const auto read_page = [&] { return leading_.names.inodes(after, page_size(kInodesAtOnce)); };
@@ -180,7 +181,7 @@ Task<Result<void>> ServerKeeper::limit_copies(std::uint32_t server_count) {
       const std::uint32_t copies = setting.copy_count;
       if (copies <= server_count) continue;
       // Told last: nobody should empty the trash in vain.
-      if (found.link_count == 0 && trash.count > 0) {
+      if (found.link_count == 0 && (trash.count > 0 || snapshots.count > 0)) {
         copies_in_trash = std::max(copies_in_trash, copies);
         continue;
       }
@@ -197,7 +198,8 @@ Task<Result<void>> ServerKeeper::limit_copies(std::uint32_t server_count) {
   }
   if (copies_in_trash > 0)
     co_return refused(fmt::format(
-        "deleted files need {} dataserver{} for their copies, and {} would be left. Add one first (mend server add "
+        "deleted files or snapshots need {} dataserver{} for their copies, and {} would be left. Add one first (mend "
+        "server add "
         "HOST:PORT), or drop them for good (mend trash empty /, and the snapshots of mend snapshot list /) and try "
         "again in a minute",
         copies_in_trash, copies_in_trash == 1 ? "" : "s", server_count));

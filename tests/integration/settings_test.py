@@ -78,10 +78,16 @@ class Settings(cluster.Scenario):
         for name, content in contents.items():
             self.assertEqual((copies_of(shared / name), copies_of(shared / ".snap/monday" / name)), (1, 3))
             self.assertEqual((shared / name).read_bytes(), content)
+        self.assertIn("snapshots need 3 dataservers", self.drain_after_lowering_the_root())
         reader = self.system.mount().path / "shared/.snap/monday"
         self.system.dataserver(self.system.locate("/shared/file0")["holders"][0][0]).kill()
         for name, content in contents.items():
             self.assertEqual((reader / name).read_bytes(), content)
+
+    def drain_after_lowering_the_root(self):
+        self.mend("set", "--copies", 2, "--trash", "off", "/")
+        self.until_migrated()
+        return self.run_mend("server", "drain", 0).stderr
 
     def test_a_move_raises_copies_and_never_lowers_them(self):
         self.start()
@@ -122,6 +128,11 @@ class Settings(cluster.Scenario):
         self.assertEqual((listed["/private-too"]["quota_bytes"], listed["/plain/last"]["schedule"]["daily"]), (1 << 30, 7))
         self.assertEqual(self.mend("set", "--list", self.mnt / "private"),
                          "/private/scratch: copies 1, write-min 1, block size 4K, stripe 4M, audit off, trash off\n")
+        status = self.run_mend("status").stdout
+        self.assertIn("2 folders keep only one copy", status)
+        self.assertNotIn("private", json.dumps(self.system.metaserver.rpc.ring.health()))
+        self.mend("set", "--copies", 2, "/private/scratch")
+        eventually(lambda: "only one copy" not in self.run_mend("status").stdout, "the note is gone")
         for wrong in (["--list", "--copies", 2], ["--list", "/missing"], ["--copies", 2]):
             self.assertNotEqual(self.run_mend("set", *wrong).returncode, 0, wrong)
 

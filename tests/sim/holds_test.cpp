@@ -143,6 +143,9 @@ TEST_CASE_METHOD(Held, "to accept a restore frees no held snapshot", "[holds]") 
   SECTION("so the way back has it, even after the usual undo window") {
     world.run_for(3min);
     REQUIRE(rpc::from_value<answers::HeldRestore>(ask("checkpoint.held", {}))->is_held);
+    const answers::Verdict verdict = *rpc::from_value<answers::ClusterStatus>(ask("ring.health", {}))->verdict;
+    CHECK(std::ranges::count(verdict.findings, "The undo window of a restore stays open for a held snapshot",
+                             &answers::Finding::title) == 1);
     restore(saved);
     CHECK(frozen("monday/base") == base);
     CHECK_THAT(refusal_to_drop(), Contains("is held until"));
