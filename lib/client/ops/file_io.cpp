@@ -354,6 +354,10 @@ Task<Result<void>> FileIo::fsync(HandleId id, bool data_only) {
 /// Covers what other mounts have written and closed. The metaserver answers such a close only after this mount has
 /// heard of it, provided that this mount has asked for the file since the change before.
 Task<Result<void>> FileIo::sync_writes_of_others(File file) {
+  // An empty file needs no dataserver, so it is worth a short wait for the first news that a new mount gets.
+  const Time news_due = loop_.now() + 5 * timing::kRetryBackoffMin;
+  while (file->size() == 0 && !cache_.hears_changes() && loop_.now() < news_due)
+    co_await sleep_for(loop_, timing::kForgetLookEvery);
   std::set<Range> ranges;
   std::vector<Task<Result<void>>> syncs;
   if (cache_.hears_changes()) {
