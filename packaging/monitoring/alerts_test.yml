@@ -233,3 +233,19 @@ tests:
       - expr: count(ALERTS{alertstate="firing"})
         eval_time: 60m
         exp_samples: [{ labels: "{}", value: 3 }]
+
+  # The trash fills the disk for ten minutes, and then live files do.
+  - interval: 1m
+    input_series:
+      - series: 'mendfs_dataserver_free_bytes{instance="h1:9101"}'
+        values: "2+0x30"
+      - series: 'mendfs_dataserver_size_bytes{instance="h1:9101"}'
+        values: "100+0x30"
+      - series: 'mendfs_metaserver_trash_bytes{instance="h1:1111"}'
+        values: "30+0x10 0+0x19"
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="MendfsDiskFull"})
+        eval_time: 10m
+      - expr: count(ALERTS{alertname="MendfsDiskFull", alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{ labels: "{}", value: 1 }]

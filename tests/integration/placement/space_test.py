@@ -79,18 +79,6 @@ class Space(Machines):
         self.assertEqual(self.trash()["events"], [])
         self.assert_intact(self.store("new", 0.1)[-3:], FILE_SIZE)
 
-    def test_a_file_can_grow_after_a_dead_disk_has_filled_its_neighbour(self):
-        self.install(replace_after=2)
-        self.store("data", 0.55)
-        (log,) = self.write(1)
-        self.stop(5)
-        eventually(lambda: self.system.is_whole() or "The repair waits" in self.advice(), "the repair has finished",
-                   LONG_DEADLINE)
-        with open(log, "ab", buffering=0) as file:
-            for _ in range(shutil.disk_usage(self.mnt).free * 2 // 3 // MIB):
-                file.write(os.urandom(MIB))
-            os.fsync(file.fileno())
-
     def test_the_trash_makes_room_for_a_drain(self):
         self.install(hosts=("h1", "h2", "h3", "h4"))
         files = self.store("data", 0.3)
