@@ -1,6 +1,7 @@
 """The bytes of files: a long run of random operations, each compared with an ordinary filesystem; and the corners that
 random operations rarely meet."""
 
+import contextlib
 import errno
 import mmap
 import os
@@ -253,6 +254,19 @@ class Bytes(Twin):
             for i in range(32):
                 self.assertTrue(file.read(1 << 20) == block[i:] + block[:i], f"MiB {i}")
             self.assertEqual(file.read(1), b"")
+
+    def test_a_file_that_was_just_closed_can_be_mapped_on_another_mount(self):
+        here, there = self.mnt / "handed over", self.system.mount().path / "handed over"
+        here.write_bytes(b"array")
+
+        def can_be_mapped():
+            os.close(os.open(here, os.O_WRONLY))
+            with open(there, "rb") as file, contextlib.suppress(OSError):
+                mmap.mmap(file.fileno(), 0, access=mmap.ACCESS_READ).close()
+                return True
+            return False
+        # The metaserver waits only half a second for the writer, which an overloaded machine can exceed.
+        self.assertGreaterEqual(sum(can_be_mapped() for _ in range(20)), 17)
 
     def test_other_threads_verify_large_reads_and_find_damage(self):
         content = random.Random(8).randbytes(16 << 20)
