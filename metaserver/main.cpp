@@ -44,7 +44,8 @@ int main(int argc, char** argv) {
   server_options.place = place_of(options.directory);
   server_options.founders = options.founders;
   server_options.joins = options.joins;
-  server_options.hides_surfstore = options.hides_surfstore;
+  // surfstore.updatefile stores data in the metadata, which an installed cluster must not let strangers do.
+  server_options.hides_surfstore = options.hides_surfstore || !options.has_lab;
   server_options.filesystem = options.filesystem;
   server_options.refer = [&] { return referral_of_host(options.known_as); };
   server_options.copy_count = options.redundancy.copies.value_or(kCopyCountDefault);
