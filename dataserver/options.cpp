@@ -90,16 +90,16 @@ CLI::Validator name_of_place(char letter) {
 
 void add_location(CLI::App& app, DataServerOptions& server) {
   app.add_option("--host", server.location.host,
-                 "The machine that it runs on: copies are kept on different ones. Containers and virtual machines need "
-                 "it (host name and machine id)")
+                 "The name of the physical machine. Copies are kept on different hosts, so set this in containers and "
+                 "virtual machines (default: host name and machine ID)")
       ->check(name_of_place('h'))
       ->type_name("NAME");
   app.add_option("--rack", server.location.rack,
-                 "The rack or room of that machine: copies are kept in different ones, where there are enough")
+                 "The rack or room of that machine. Copies are kept in different racks if there are enough of them")
       ->check(name_of_place('r'))
       ->type_name("NAME");
   app.add_flag("--allow-unmounted", server.allows_unmounted,
-               "Fill --dir anew, although it was on a disk of its own and that is not mounted now");
+               "Rebuild the store in --dir, even though the disk that used to be mounted there is missing");
 }
 
 /// Zero if `text` is no number of days that may pass between scrubs.
@@ -139,13 +139,14 @@ std::string check_max_size(const std::string& text) {
 }
 
 void add_disk(CLI::App& app, DiskWords& words) {
-  app.add_option("--max-size", words.max_size, "The most that the store may take, such as 500G (all of its disk)")
+  app.add_option("--max-size", words.max_size, "Limit the size of the store, such as 500G (default: the whole disk)")
       ->check(CLI::Validator(check_max_size, ""))
       ->type_name("SIZE");
   cli::add_address(app, "--redis", words.redis,
-                   "Keep the blocks in this Redis, on this machine; needs --max-size. --dir keeps their index");
+                   "Keep the blocks in this Redis server, which must run on this machine. Requires --max-size. The "
+                   "index stays in --dir");
   app.add_flag("--volatile", words.is_volatile,
-               "That Redis need not sync each write; each of its restarts then counts as a wiped disk");
+               "Accept a Redis that does not sync each write. Each of its restarts then counts as a wiped disk");
 }
 
 Result<void> take_disk(ProcessOptions& options, const DiskWords& words) {
@@ -228,20 +229,21 @@ std::optional<int> parse_options(int argc, const char* const* argv, Options& opt
   std::string first;
   line.app()
       .add_option("index", first,
-                  "This dataserver's ID: which of the ports is its own, counted from 0; with --join, its own port, or "
-                  "host:port")
+                  "This dataserver's ID, which is its position in PORTS, counted from 0. With --join, give its own "
+                  "PORT or HOST:PORT instead")
       ->required();
   cli::add_addresses(line.app(), "ports", server.addresses,
-                     "Ports, or host:port, of all dataservers that the filesystem began with, in order");
+                     "All dataservers that the filesystem was created with, in order, each as PORT or HOST:PORT");
   CLI::Option* const join =
       cli::add_address_list(line.app(), "--join", server.metaservers,
-                            "Become one more dataserver of the filesystem of this metaserver; of a group any members. "
-                            "It waits for: mend server add");
-  line.app().add_option(
-      "--dir", directory,
-      "Where the blocks are kept; made if missing (./datastore<index>, with --join ./datastore<port>)");
-  cli::add_address_list(line.app(), "--metaserver", server.metaservers,
-                        "Call this metaserver first, instead of waiting to be called; of a group any members");
+                            "Join the filesystem of this metaserver, or of these members of a metaserver group. The "
+                            "dataserver waits until mend join or mend server add admits it");
+  line.app().add_option("--dir", directory,
+                        "The directory for the blocks, which is created if it is missing (default: ./datastoreINDEX, "
+                        "or with --join ./datastorePORT)");
+  cli::add_address_list(
+      line.app(), "--metaserver", server.metaservers,
+      "Contact this metaserver, or these members of a metaserver group, instead of waiting to be contacted");
   add_location(line.app(), server);
   DiskWords disk;
   add_disk(line.app(), disk);

@@ -26,7 +26,7 @@ constexpr Metric kMetrics[] = {
     {"blocks_verified_total", "counter", "Blocks read and found right.", &client::Counters::blocks_verified},
     {"blocks_audited_total", "counter", "Other copies that were compared and found right.",
      &client::Counters::blocks_audited},
-    {"blocks_repaired_total", "counter", "Blocks found damaged by reads, and mended.",
+    {"blocks_repaired_total", "counter", "Blocks found damaged by reads, and repaired.",
      &client::Counters::blocks_mended},
     {"hedged_reads_total", "counter", "Reads that turned to the other copy, because the first was slow or away.",
      &client::Counters::reads_hedged},

@@ -142,20 +142,21 @@ Result<void> take_urls(Options& options) {
 }
 
 void add_access_options(CLI::App& app, Words& words, Options& options) {
-  app.add_option("--user", words.user,
-                 "With whose rights those without an account read and write files (default: who runs the gateway)");
+  app.add_option(
+      "--user", words.user,
+      "The local user whose permissions apply to visitors without an account (default: the user who runs the gateway)");
   app.add_option("--listen", words.listen, "Address to listen on")->capture_default_str();
-  CLI::Option* password =
-      app.add_option("--password-file", words.password_file,
-                     "File with the hash of the password, or token, for those without an account; openssl passwd -6 "
-                     "makes one")
-          ->type_name("FILE");
+  CLI::Option* password = app.add_option("--password-file", words.password_file,
+                                         "A file with the hash of a shared password for visitors without an account. "
+                                         "Create it with openssl passwd -6")
+                              ->type_name("FILE");
   app.add_flag("--no-password", words.no_password,
-               "While there are no users, let everybody in: other machines, and users who may not read the key");
-  app.add_flag("--anonymous", words.anonymous, "Ask for no account, even if there are users (mend user add)")
+               "As long as no accounts exist, let everybody in, including other machines and local users who may not "
+               "read the cluster key");
+  app.add_flag("--anonymous", words.anonymous, "Require no login, even if accounts exist (mend user add)")
       ->excludes(password);
   app.add_flag("--admit-owner", words.admits_owner,
-               "The same, but only for root, the gateway's user and local users who may read the cluster key");
+               "Like --anonymous, but only for root, the gateway's user and local users who may read the cluster key");
   CLI::Option* certificate = app.add_option("--tls-cert", options.tls_certificate_file,
                                             "Serve HTTPS with this certificate and its chain (PEM)")
                                  ->type_name("FILE");
@@ -163,17 +164,18 @@ void add_access_options(CLI::App& app, Words& words, Options& options) {
       app.add_option("--tls-key", options.tls_key_file, "The private key of that certificate (PEM)")->type_name("FILE");
   certificate->needs(key);
   key->needs(certificate);
-  app.add_option("--trusted-proxy", options.trusted_proxies,
-                 "A proxy that does the TLS, so keys are taken from it over plain HTTP; can be repeated")
+  app.add_option(
+         "--trusted-proxy", options.trusted_proxies,
+         "A reverse proxy that terminates TLS. Logins that it forwards over plain HTTP are accepted. Can be repeated")
       ->delimiter(',')
       ->allow_extra_args(false)
       ->type_name("ADDRESS[/BITS]")
       ->excludes(certificate);
   app.add_option(
          "--url", options.gateway.url,
-         "Under which people reach the gateway, for the links of mend share (default: by --host-name or --listen)")
+         "The public URL of the gateway, for the links of mend share (default: derived from --host-name or --listen)")
       ->type_name("URL");
-  app.add_option("--s3-url", options.gateway.s3_url, "The same for its port of S3")->type_name("URL");
+  app.add_option("--s3-url", options.gateway.s3_url, "The public URL of the S3 port")->type_name("URL");
   app.add_option("--host-name", options.gateway.guard.own_names,
                  "A name by which clients may call the gateway. For S3, BUCKET.NAME is then that bucket")
       ->allow_extra_args(false);
@@ -191,21 +193,25 @@ std::variant<Options, int> parse_options(int argc, const char* const* argv) {
   cli::add_examples(app, {"gateway 5000 h1:1111",
                           "gateway --listen 0.0.0.0 --s3 9000 --tls-cert cert.pem --tls-key key.pem 5000 h1:1111"});
   app.add_option("port", words.port, "Port to listen on")->required();
-  cli::add_address_list(app, "metaserver", options.gateway.client.metaservers,
-                        "Port, or host:port, of the metaserver; of a group any members, as in m0:1111,m1:1111")
+  cli::add_address_list(
+      app, "metaserver", options.gateway.client.metaservers,
+      "The metaserver as PORT or HOST:PORT, or several members of the metaserver group, separated by commas")
       ->required();
   cli::add_addresses(app, "dataservers", options.gateway.client.dataservers,
-                     "Those of the filesystem. If there is none yet, it is made of them");
+                     "The dataservers, each as PORT or HOST:PORT. They are needed only to create a filesystem from "
+                     "servers started by hand");
   add_access_options(app, words, options);
   app.add_option("--s3", options.gateway.s3_port, "Serve the users' files by S3 on this port (mend user add)")
       ->check(CLI::Range(1, 65535))
       ->type_name("PORT");
-  app.add_option("--folder", words.folder, "Where the files are that clients know by IDs")->capture_default_str();
+  app.add_option("--folder", words.folder, "The folder for the files that clients of other systems address by ID")
+      ->capture_default_str();
   app.add_option("--time-server", words.time_servers, "A time server (SNTP) to compare the clock with; can be repeated")
       ->allow_extra_args(false)
       ->type_name("HOST[:PORT]");
-  app.add_flag("--lab", options.gateway.has_lab, "Let the dashboard damage blocks, to watch them being mended");
-  app.add_option("--node-ports", options.gateway.node_ports, "Ports that stand for the dataservers, in their order")
+  app.add_flag("--lab", options.gateway.has_lab, "Let the dashboard damage blocks, to demonstrate their repair");
+  app.add_option("--node-ports", options.gateway.node_ports,
+                 "For clients that expect storage nodes: one port per dataserver, in the order of their IDs")
       ->delimiter(',')
       ->allow_extra_args(false)
       ->type_name("PORT,...");

@@ -60,17 +60,20 @@ std::optional<int> parse_options(int argc, const char* const* argv, Options& opt
   std::string self;
   line.app()
       .add_option("port", self,
-                  "Port, or host:port, at which others call this metaserver; if the file of --config names several "
-                  "metaservers: the number of this one, from 0 on")
+                  "The address at which others reach this metaserver, as PORT or HOST:PORT. If the --config file lists "
+                  "several metaservers, give the number of this one instead, counted from 0")
       ->required()
       ->type_name("[HOST:]PORT");
   std::string listen;
   cli::add_listen(line.app(), listen);
   cli::add_plain(line.app(), options.plain);
-  line.app().add_flag("--no-surfstore", options.hides_surfstore, "Do not answer surfstore.* at the address of --plain");
+  line.app().add_flag("--no-surfstore", options.hides_surfstore,
+                      "Do not serve surfstore.* on the unauthenticated port (--plain)");
   cli::add_lab(line.app(), "surfstore.crash", options.has_lab);
-  line.app().add_option("--dir", options.directory, "Where the metadata is kept; made if missing (metastore)");
-  line.app().add_flag("--join", options.joins, "Wait in an empty directory until other metaservers add this one");
+  line.app().add_option("--dir", options.directory,
+                        "The directory for the metadata, which is created if it is missing (default: ./metastore)");
+  line.app().add_flag("--join", options.joins,
+                      "If the directory is empty, wait until an existing metaserver group adds this metaserver");
   cli::add_redundancy(line.app(), options.redundancy);
   line.app()
       .add_option_function<unsigned>(

@@ -187,7 +187,7 @@ ReplicaStatus Replica::status() const {
 Result<HelloReply> Replica::on_hello(const HelloRequest& request) {
   const store::Superblock& self = impl_->node.store.superblock();
   if (request.known_level < level_in_use())
-    return Error{ErrorCode::Refused, "the filesystem is at level " + std::to_string(level_in_use()) +
+    return Error{ErrorCode::Refused, "the filesystem has format version " + std::to_string(level_in_use()) +
                                          ", which the caller does not know: install the newer version of mendfs"};
   if (!self.adopted || !impl_->node.joined())
     return Error{ErrorCode::Unavailable, "this dataserver belongs to no cluster yet"};

@@ -81,9 +81,9 @@ void BlockMethods::add_methods(rpc::MethodTable& table) {
       "column.",
       &BlockMethods::repair);
   add(table, "block.corrupt", "S:sss,S:ssss",
-      "block.corrupt(inode, block, mode [, seed]): really damages this server's copy, to see it mended. mode: flip (a "
-      "random byte), zero, truncate, delete, stale (an older content in its place). The same seed does the same. Says "
-      "byte, old, new and what was done.",
+      "block.corrupt(inode, block, mode [, seed]): really damages this server's copy, to see it repaired. mode: flip "
+      "(a random byte), zero, truncate, delete, stale (an older content in its place). The same seed does the same. "
+      "Says byte, old, new and what was done.",
       &BlockMethods::corrupt);
 }
 

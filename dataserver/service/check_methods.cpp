@@ -21,7 +21,7 @@ constexpr std::uint64_t kCheckWorkMax = 4u << 20;
 void CheckMethods::add_methods(rpc::MethodTable& table) {
   table.add_packed(protocol::CheckRequest::kMethod, "For mend and metaservers: how the copies of blocks are here.",
                    [this](std::string packed) { return answer_check(std::move(packed)); });
-  table.add_packed(protocol::UnmendedRequest::kMethod, "For metaservers: where damage could not be mended.",
+  table.add_packed(protocol::UnmendedRequest::kMethod, "For metaservers: where damage could not be repaired.",
                    [this](std::string packed) { return answer_unmended(std::move(packed)); });
 }
 

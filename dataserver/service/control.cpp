@@ -279,7 +279,7 @@ Task<Result<void>> Control::enter_level(Level level) {
   stored = std::max(stored, level);
   MENDFS_CO_TRY_VOID(co_await guard().save());
   use_level(level);
-  parts_.env.log.info("the filesystem has a new level level={}", level);
+  parts_.env.log.info("the filesystem has a new format version level={}", level);
   co_return Result<void>();
 }
 

@@ -20,7 +20,8 @@ constexpr Metric kMetrics[] = {
     {"blocks", "gauge", "Blocks stored, all copies.", &DataserverStatus::blocks},
     {"corrupt_blocks_detected_total", "counter", "Blocks found damaged, missing or old.",
      &DataserverStatus::blocks_found_damaged},
-    {"corrupt_blocks_repaired_total", "counter", "Blocks mended from another copy.", &DataserverStatus::blocks_mended},
+    {"corrupt_blocks_repaired_total", "counter", "Blocks repaired from another copy.",
+     &DataserverStatus::blocks_mended},
     {"corrupt_blocks_unrepairable_total", "counter",
      "Damaged blocks of which no good copy could be had when they were "
      "found.",

@@ -37,13 +37,11 @@ void NodeMethods::add_methods(rpc::MethodTable& table) {
        "Who this dataserver is: index and slot_count of its command line; whether it is adopted, and then its "
        "cluster, `ring`, server ID (`slot`), metaserver and the addresses of all dataservers; its store's generation.",
        [this](std::vector<rpc::Value>) { return identity(); }, Rights::Status});
-  table.add(
-      {"node.status", "S:",
-       "node.identity, and how it goes: state (waiting: for a metaserver; rebuilding; serving; left: for good), term, "
-       "takes_writes, "
-       "blocks stored, mended, found damaged and not mended, writes_blocked on which dataserver for how long, space, "
-       "the time of its clock, `ranges` as in rebuild.status.",
-       [this](std::vector<rpc::Value>) { return status(); }, Rights::Status});
+  table.add({"node.status", "S:",
+             "node.identity, and how it goes: state (waiting: for a metaserver; rebuilding; serving; left: for good), "
+             "term, takes_writes, blocks stored, repaired, found damaged and not repaired, writes_blocked on which "
+             "dataserver for how long, space, the time of its clock, `ranges` as in rebuild.status.",
+             [this](std::vector<rpc::Value>) { return status(); }, Rights::Status});
   table.add({"rebuild.status", "A:",
              "For each placement group of this dataserver: blocks, complete or not, blocks_left, blocks_per_second, "
              "seconds_left; no_source: no other replica has all of it either.",

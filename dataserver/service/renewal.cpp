@@ -38,7 +38,8 @@ Task<Result<void>> put_rescue_copies_aside(Env& env) {
     MENDFS_CO_TRY_VOID(co_await env.disk.sync_directory(aside));
     MENDFS_CO_TRY_VOID(co_await env.disk.sync_directory("metadata"));
   }
-  env.log.warn("rescue copies with the users' secret keys are kept: delete them if you miss no names folder={}", aside);
+  env.log.warn("metadata backups with the users' secret keys are kept: delete them if no files are missing folder={}",
+               aside);
   co_return Result<void>();
 }
 

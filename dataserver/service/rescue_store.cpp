@@ -32,7 +32,7 @@ Result<void> write_text(File& file, std::uint64_t offset, std::string_view bytes
 
 Error no_room_for_copy() { return {ErrorCode::NoSpace, "its disk has too little space"}; }
 
-Error out_of_place() { return {ErrorCode::Stale, "this does not continue a rescue copy that is here"}; }
+Error out_of_place() { return {ErrorCode::Stale, "this does not continue a metadata backup that is here"}; }
 
 }  // namespace
 
@@ -192,8 +192,9 @@ Task<void> RescueStore::scrub(std::uint64_t bytes_per_second) {
     const Result<void> verified = co_await verify(copy, pause);
     if (verified.ok() || !copies_.contains(copy.id)) continue;
     copies_.at(copy.id).is_damaged = true;
-    env_.log.warn("a rescue copy of the metadata is damaged, and the leader makes a new one copy={:016x} error=\"{}\"",
-                  copy.id, verified.error().message);
+    env_.log.warn(
+        "a metadata backup of the metadata is damaged, and the leader makes a new one copy={:016x} error=\"{}\"",
+        copy.id, verified.error().message);
   }
 }
 

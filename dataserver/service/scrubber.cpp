@@ -52,7 +52,7 @@ Duration Scrubber::age() const {
 
 void Scrubber::add_methods(rpc::MethodTable& table) {
   table.add({"scrub.start", "S:",
-             "Reads and verifies all that is stored here, now, and mends it: scrub.status tells how it goes. A scrub "
+             "Reads and verifies all that is stored here, now, and repairs it: scrub.status tells how it goes. A scrub "
              "that runs is only sped up.",
              [this](std::vector<rpc::Value>) { return begin(); }});
   table.add({"scrub.status", "S:",
@@ -217,7 +217,7 @@ Task<Result<void>> Scrubber::mend(RunHeader header, std::vector<BlockRun> bad) {
   if (served.ok()) {
     pass_.blocks_mended += served->reply.repaired;
   } else {
-    env_.log.warn("scrub found damage that cannot be mended now inode={} first={} reason=\"{}\"", header.inode,
+    env_.log.warn("scrub found damage that cannot be repaired now inode={} first={} reason=\"{}\"", header.inode,
                   header.blocks.first, served.error().message);
   }
   co_return Result<void>();

@@ -23,8 +23,8 @@ void log_unreadable(StoreParts& parts, const Error& why, std::uint64_t offset, s
   std::string line = fmt::format("{} at byte {}", why.message, offset);
   if (parts.unreadable_places.size() >= kPlacesLoggedMax || !parts.unreadable_places.insert(line).second) return;
   parts.env.log.error(
-      "{} has a damaged place: {} ({} bytes); the disk may be failing: look at its health. Its blocks are mended from "
-      "the other copies",
+      "{} has a damaged place: {} ({} bytes); the disk may be failing: look at its health. Its blocks are repaired "
+      "from the other copies",
       parts.options.name, line, size);
 }
 

@@ -229,7 +229,7 @@ void Keeper::hear_asker() {
   ::setsockopt(asker.get(), SOL_SOCKET, SO_RCVTIMEO, &kRequestWait, sizeof kRequestWait);
   std::array<char, 64> request{};
   (void)::recv(asker.get(), request.data(), request.size() - 1, 0);
-  if (request.data() != protocol::kUpgradeMount) return refuse("its keeper does not know this request");
+  if (request.data() != protocol::kUpgradeMount) return refuse("its supervisor does not know this request");
   if (upgrade_) return refuse("another upgrade of it is under way");
   if (!is_served_) return refuse("it waits for its servers");
   upgrade_ = Upgrade{std::move(asker), nullptr, ""};

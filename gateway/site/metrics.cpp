@@ -26,7 +26,7 @@ void write_gateway(const GatewayState& gateway, MetricsText& text) {
     text.add(static_cast<double>(count), {{"code", std::to_string(status)}});
   text.begin("mendfs_gateway_blocks_verified_total", "counter", "Blocks read and found right.");
   text.add(static_cast<double>(gateway.client.blocks_verified));
-  text.begin("mendfs_gateway_blocks_repaired_total", "counter", "Blocks found damaged by reads, and mended.");
+  text.begin("mendfs_gateway_blocks_repaired_total", "counter", "Blocks found damaged by reads, and repaired.");
   text.add(static_cast<double>(gateway.client.blocks_mended));
   text.begin("mendfs_gateway_queued_bytes", "gauge", "Bytes that are not yet on all their copies.");
   text.add(static_cast<double>(gateway.client.bytes_queued));

@@ -7,9 +7,9 @@ const CHARTS = {
   moved: { title: "Data", unit: (value) => `${bytes(value)}/s`, lines: { reads: "bytes_per_second", writes: "bytes_per_second" } },
   calls: { title: "Requests", unit: (value) => `${count(Math.round(value))}/s`,
     lines: { reads: "calls_per_second", writes: "calls_per_second", names: "calls_per_second" } },
-  median: { title: "Time of half the requests", unit: (value) => duration(value / 1000),
+  median: { title: "Median latency", unit: (value) => duration(value / 1000),
     lines: { reads: "median_ms", writes: "median_ms", names: "median_ms" } },
-  slowest: { title: "Time of 99 % of the requests", unit: (value) => duration(value / 1000),
+  slowest: { title: "99th percentile latency", unit: (value) => duration(value / 1000),
     lines: { reads: "slowest_ms", writes: "slowest_ms", names: "slowest_ms" } },
 };
 const KEPT = 720;
@@ -63,7 +63,7 @@ export function drawChart(name) {
 export const charts = {
   title: "Charts",
   async show() {
-    if ((await history()).length === 0) return el("p", { class: "card" }, "The first numbers come in some seconds.");
+    if ((await history()).length === 0) return el("p", { class: "card" }, "The first figures arrive in a few seconds.");
     return el("div", { class: "charts" }, Object.entries(CHARTS).map(([name, { title }]) =>
       el("figure", { class: "card" }, el("figcaption", {}, title, el("span", { class: "legend", id: `legend-${name}`, "data-own": true })),
         el("div", { class: "chart", id: `chart-${name}`, "data-own": true }))));

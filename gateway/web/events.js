@@ -25,13 +25,13 @@ function fileOf(event, paths) {
 /** [level, name, the rest] */
 function wordsOf(event, paths, status) {
   if (event.what === "expired early") {
-    const why = event.node ? `${nameOfNode(event.node)} needed the space` : "it had too many names";
+    const why = event.node ? `${nameOfNode(event.node)} needed the space` : "it had too many entries";
     return ["warn", `${plural(event.files, "file")} left the trash early`, `${bytes(event.bytes)}: ${why}`];
   }
   if (event.what === "orphans") {
     const kept = event.held ? "until you empty it, since that is unusually much" : "for a week";
-    return ["warn", `A census found ${plural(event.files, "orphan")}`,
-      `${bytes(event.bytes)} of data that no file had. The trash keeps it ${kept}: mend trash list /lost+found`];
+    return ["warn", `Garbage collection found ${plural(event.files, "orphan")}`,
+      `${bytes(event.bytes)} of data that belongs to no file. The trash keeps it ${kept}: mend trash list /lost+found`];
   }
   if (event.what === "emptied")
     return ["bad", nameOfNode(event.node), "It started with an empty store, and is rebuilt from the other copies"];
@@ -40,8 +40,8 @@ function wordsOf(event, paths, status) {
   const blocks = event.blocks === 1 ? `Block ${event.first} was`
     : `${plural(event.blocks, "block")} from number ${event.first} on were`;
   const outcome = event.mended
-    ? `mended from ${nameOfNode(event.source)} in ${duration(event.seconds)}`
-    : "not mended: no other copy could be had";
+    ? `repaired from ${nameOfNode(event.source)} in ${duration(event.seconds)}`
+    : "not repaired: no other copy was available";
   return [event.mended ? "good" : "bad", fileOf(event, paths),
     `${blocks} ${event.what} on ${nameOfNode(event.node)}, found by ${finder(event, status)}, ${outcome}`];
 }
@@ -58,7 +58,7 @@ export function eventList({ events, paths }, status, limit) {
   return el("ol", { class: "timeline" }, newest.map((event) => line(event, paths, status)));
 }
 
-/** Blocks mended in each minute of the last hour. */
+/** Blocks repaired in each minute of the last hour. */
 function lastHour(events) {
   const now = Date.now() / 1000;
   const minutes = Array(60).fill(0);
@@ -86,7 +86,7 @@ export const events = {
       told.silent.length > 0 && el("p", { class: "card warn" },
         `The events of dataserver ${told.silent.join(", ")} are missing here: there is no answer.`),
       told.metaserver_silent && el("p", { class: "card warn" },
-        "The events of the trash and the census are missing here: no metaserver answers."),
+        "The events of the trash and of garbage collection are missing here: no metaserver answers."),
       told.events.length > 0 && lastHour(told.events),
       el("p", {}, el("label", {}, "Filter ", el("input", { type: "search", placeholder: "file, server or kind",
         oninput: (event) => { wanted = event.target.value; refresh(); } }))),

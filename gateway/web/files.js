@@ -159,7 +159,7 @@ function copyOf(path, block, copy, index, hasLab, refresh) {
     const mode = document.getElementById("damage").value;
     try {
       await post("/api/lab/damage", { path: addressOf(path, ""), block, copy: index, mode });
-      say(`Block ${block} on ${nameOfNode(copy.node)} is damaged. A read of that copy, or a scrub, mends it.`);
+      say(`Block ${block} on ${nameOfNode(copy.node)} is damaged. A read of that copy, or a scrub, repairs it.`);
     } catch (error) {
       say(error.message, true);
     }

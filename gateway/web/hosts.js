@@ -28,12 +28,12 @@ export const usedPart = (slot) => (isFull(slot) ? 1 : slot.total_bytes > 0 ? 1 -
 function condition(slot) {
   if (isOut(slot)) return { level: "bad", word: "taken out" };
   if (isAway(slot))
-    return { level: "bad", word: "away", text: slot.state === "down" && `away for ${duration(Math.max(1, slot.since_ms / 1000))}` };
+    return { level: "bad", word: "offline", text: slot.state === "down" && `offline for ${duration(Math.max(1, slot.since_ms / 1000))}` };
   if (isFull(slot)) return { level: "bad", word: "full" };
   if (slot.writes_blocked > 0) return { level: "warn", word: "writes wait", text: `writes wait for dataserver ${slot.blocked_on}` };
   if (slot.state === "rebuilding")
-    return { level: "busy", word: "being filled", text: slot.eta_s > 0 && `being filled, about ${duration(slot.eta_s)} to go` };
-  if (slot.leaving) return { level: "busy", word: "being emptied" };
+    return { level: "busy", word: "rebuilding", text: slot.eta_s > 0 && `rebuilding, about ${duration(slot.eta_s)} to go` };
+  if (slot.leaving) return { level: "busy", word: "draining" };
   return usedPart(slot) > 0.9 ? { level: "warn", word: "nearly full" } : { level: "good", word: "up" };
 }
 

@@ -44,7 +44,7 @@ export const load = {
       section("Mounts and gateways", told.mounts, mount, told.mounts_left_out),
       section("Users", told.users, user, told.users_left_out),
       section("Dataservers", told.dataservers, server),
-      el("p", { class: "more" }, "Wait is the mean time of a call. Waiting counts the calls that have stood still for a " +
+      el("p", { class: "more" }, "Wait is the mean time of a call. Waiting counts the calls that have been stalled for a " +
         "second or more. Dataservers count each copy."),
     ];
   },

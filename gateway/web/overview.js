@@ -66,7 +66,7 @@ function trash({ trash: told = {}, time_ns: now }) {
     return fact(link, "Trash", "Empty", told.root_seconds > 0 ? `keeps files for ${duration(told.root_seconds)}`
       : "the root folder has none set");
   return fact(link, "Trash", bytes(told.bytes),
-    `${plural(told.entries, "name")}; reaches back ${duration(Math.max(1, (now - told.oldest_ns) / 1e9))}`);
+    `${plural(told.entries, "name")}; covers the last ${duration(Math.max(1, (now - told.oldest_ns) / 1e9))}`);
 }
 
 function clients({ sessions = [], slots }) {
@@ -87,13 +87,13 @@ function metaservers(status, checkpoints, refresh) {
   return panel("metaservers", "Metaservers", el("a", { href: "#metadata" }, "Details"),
     el("ul", { class: "members" }, members.map((one) => {
       const isWrong = isDown || isSilent(one) || one.is_replaced || (one.is_self && status.read_only);
-      const role = isDown ? members.length > 1 ? "no leader" : "is away"
+      const role = isDown ? members.length > 1 ? "no leader" : "is offline"
         : one.is_self && status.read_only ? "read-only" : roleOf(one, group);
       return el("li", { class: isWrong ? "bad" : one.votes ? "good" : "busy" },
         el("span", { class: "dot" }), el("span", { class: "name" }, one.address), el("span", { class: "role" }, role));
     })),
-    status.rescue && el("p", { class: "more" }, status.rescue.dataservers.length === 0 ? "No disk has a current rescue copy"
-      : `Rescue copy on ${plural(status.rescue.dataservers.length, "disk")}`),
+    status.rescue && el("p", { class: "more" }, status.rescue.dataservers.length === 0 ? "No disk has a current metadata backup"
+      : `Metadata backup on ${plural(status.rescue.dataservers.length, "disk")}`),
     checkpoints && el("div", { class: "foot" },
       el("span", { class: "more" }, newest ? `Last checkpoint: ${time(timeOfCheckpoint(newest))}` : "The leader has no checkpoint yet"),
       checkpointButton(refresh)));
@@ -109,7 +109,7 @@ function traffic(samples) {
         rate("line2", "Written", `${bytes(now.writes.bytes_per_second)}/s`),
         rate("", "Requests", `${count(Math.round(now.reads.calls_per_second + now.writes.calls_per_second + now.names.calls_per_second))}/s`)),
       el("div", { class: "chart", id: "chart-moved", "data-own": true }),
-    ] : el("p", { class: "more" }, "The first numbers come in some seconds."));
+    ] : el("p", { class: "more" }, "The first figures arrive in a few seconds."));
 }
 
 function lastEvents(told, status) {

@@ -56,8 +56,8 @@ function server(slot, refresh) {
       slot.stored_bytes !== undefined && ["Stored", bytes(slot.stored_bytes)],
       slot.volatile && ["Store", "volatile: a restart empties it"],
       ["Blocks", count(slot.blocks)],
-      ["Mended", plural(slot.blocks_mended ?? 0, "block")],
-      slot.blocks_not_mended > 0 && ["Not mended", plural(slot.blocks_not_mended, "block")],
+      ["Repaired", plural(slot.blocks_mended ?? 0, "block")],
+      slot.blocks_not_mended > 0 && ["Not repaired", plural(slot.blocks_not_mended, "block")],
       slot.writes_blocked > 0 && ["Waits", `${plural(slot.writes_blocked, "write")} for dataserver ${slot.blocked_on}`],
       [slot.state === "down" ? "Away for" : "Runs for", duration(slot.state === "down" ? slot.since_ms / 1000
         : slot.uptime_seconds ?? slot.since_ms / 1000)],
@@ -112,7 +112,7 @@ export const blocks = {
         el("tbody", {}, Object.keys(matrix).map((wanted) => el("tr", {},
           el("th", { scope: "row" }, plural(Number(wanted), "copy", "copies")), columns.map((good) => cell(wanted, good))))))),
       el("p", { class: "more" }, "A block without a good copy cannot be read until a server is back. The numbers follow " +
-        "from the servers that are away or being filled. Single damaged blocks are mended when they are found, and are " +
+        "from the servers that are offline or rebuilding. Single damaged blocks are repaired when they are found, and are " +
         "on the page ", el("a", { href: "#events" }, "Events"), "."),
     ];
   },
@@ -125,7 +125,7 @@ export const clients = {
     const { locks } = await get("/api/locks");
     return [
       sessions.length === 0 ? el("p", { class: "card" }, "Nobody has mounted the filesystem.")
-        : table("Mounts and gateways", ["Client", "Machine", "Process", "Heard of"], sessions.map((session) => {
+        : table("Mounts and gateways", ["Client", "Machine", "Process", "Last seen"], sessions.map((session) => {
           const { place, host, pid } = clientParts(session.client);
           const heard = duration(Math.max(0, 10 - session.lease_ms / 1000));
           return [el("span", { class: "name" }, place), host, pid, `${heard} ago`];
@@ -141,7 +141,7 @@ export const clients = {
   },
 };
 
-export const roleOf = (one, group) => isSilent(one) ? "is away" : one.is_replaced ? "has another directory"
+export const roleOf = (one, group) => isSilent(one) ? "is offline" : one.is_replaced ? "has another directory"
   : one.address === group.leader ? "leads" : one.votes ? "follows" : "catches up";
 
 function member(one, group) {
@@ -165,8 +165,8 @@ export const metadata = {
         ["On disk", status.index === status.durable_index ? "all of them" : `up to ${count(status.durable_index)}`],
         ["Files and folders", count(status.inodes)],
         ["Takes changes", status.read_only ? `no: ${status.read_only}` : "yes"],
-        ["Sizes to find", `${count(status.sizes_pending)}, of files whose writer died`],
-        ["Deletions to tell", count(status.cuts_pending)],
+        ["Sizes to recover", `${count(status.sizes_pending)}, of files whose writer died`],
+        ["Deletions pending", count(status.cuts_pending)],
       ]),
     ];
   },

@@ -71,7 +71,7 @@ export async function trash(path, sums, paging, refresh) {
   const { entries, hasMore, incompleteUntil } = await readTrash(path, paging.pages);
   const groups = byName(path, entries);
   const empty = async () => {
-    if (!confirm("Drop all that the trash has of this folder? That cannot be undone.")) return "The trash stays as it is.";
+    if (!confirm("Permanently purge the deleted files of this folder? That cannot be undone.")) return "The trash stays as it is.";
     return `Dropped ${amount(await (await remove(addressOf(path, "/api/trash"))).json())} from the trash.`;
   };
   return [

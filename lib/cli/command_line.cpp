@@ -168,7 +168,8 @@ CLI::Option* add_plain(CLI::App& app, std::optional<Address>& target) {
   return app
       .add_option_function<std::string>(
           "--plain", [&target](const std::string& text) { target = value_or_throw(parse_address(text)); },
-          "Here, callers without the key are answered too, but only /health, /ready, /metrics and surfstore.*")
+          "Open an unauthenticated port at this address. It serves only /health, /ready, /metrics and, on a "
+          "metaserver, surfstore.*")
       ->type_name("[HOST:]PORT");
 }
 

@@ -131,7 +131,7 @@ Task<Result<FolderReply>> ask_for_page(Servers* servers, Target target, FolderRe
   const ErrorCode code = reply.code();
   if (code == ErrorCode::Ok || code == ErrorCode::Unavailable || code == ErrorCode::NotSupported) co_return reply;
   if (!target.is_in_mount && reply.reason() == Reason::NoRights)
-    co_return Error{code, "a path from the root needs the filesystem's key; without it, name a path in a mount"};
+    co_return Error{code, "a path from the root needs the cluster key; without it, name a path in a mount"};
   if (code == ErrorCode::OutcomeUnknown) co_return Error{code, reply.error().message + advice_after_silence(changes)};
   co_return about(as_one_line(target.path), Error(ErrorCode::Refused, reply.error().reason, reply.error().message));
 }

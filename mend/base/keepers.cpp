@@ -63,11 +63,13 @@ Result<std::string> upgrade_mount(const HostMount& mount) {
   const FileDescriptor keeper = connect_to_keeper(mount);
   if (!keeper.valid())
     return Error{ErrorCode::Unavailable,
-                 "no keeper answers. It runs 1.0.0, has died, or was mounted in another container: mount it anew"};
+                 "its supervisor does not answer. The mount runs 1.0.0, has died, or belongs to another container: "
+                 "unmount it and mount it again"};
   (void)::send(keeper.get(), protocol::kUpgradeMount.data(), protocol::kUpgradeMount.size(), MSG_NOSIGNAL);
   std::array<char, 4096> answer{};
   if (::recv(keeper.get(), answer.data(), answer.size() - 1, 0) <= 0)
-    return Error{ErrorCode::OutcomeUnknown, "its keeper has not answered, and may still do it: see the mount's log"};
+    return Error{ErrorCode::OutcomeUnknown,
+                 "its supervisor has not answered yet, so the upgrade may still happen: see the mount's log"};
   if (answer[0] != protocol::kMountUpgraded) return Error{ErrorCode::Refused, &answer[1]};
   return std::string(&answer[1]);
 }

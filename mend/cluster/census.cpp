@@ -29,20 +29,22 @@ std::string describe_census(const answers::CensusStatus& status) {
   std::string lines;
   if (status.running) {
     const std::string& reason = status.waits_for;
-    lines += reason.empty() ? "A census is running.\n" : fmt::format("A census is waiting: {}.\n", reason);
+    lines += reason.empty() ? "Garbage collection is running.\n"
+                            : fmt::format("Garbage collection is waiting: {}.\n", reason);
   }
   if (status.count == 0)
-    lines += "No census has ended yet.\n";
+    lines += "No garbage collection has finished yet.\n";
   else
-    lines += fmt::format("The last census ended at {}. It counted {}, and the dataservers forget {}.\n",
-                         moment_text(status.ended_ns), count_of(status.inodes, "inode", "inodes"),
-                         count_of(status.dead, "deleted one", "deleted ones"));
+    lines += fmt::format(
+        "The last garbage collection finished at {}. It counted {}, and the dataservers drop their records of {}.\n",
+        moment_text(status.ended_ns), count_of(status.inodes, "inode", "inodes"),
+        count_of(status.dead, "deleted one", "deleted ones"));
   if (const std::uint64_t files = status.orphan_files; files > 0)
     lines += fmt::format("It {}\n", orphans_text(files, status.orphan_bytes, status.orphans_held));
   if (const std::uint64_t deleted = status.deleted_since; deleted > 0)
-    lines += fmt::format("Deleted, and not forgotten yet: about {}.\n", count_of(deleted, "inode", "inodes"));
+    lines += fmt::format("Deleted, and not collected yet: about {}.\n", count_of(deleted, "inode", "inodes"));
   if (status.paused_until_ns != 0)
-    lines += fmt::format("The metadata was restored, so none begins by itself before {}.\n",
+    lines += fmt::format("The metadata was restored, so garbage collection does not start automatically before {}.\n",
                          moment_text(status.paused_until_ns));
   return lines;
 }
@@ -65,7 +67,7 @@ Task<Outcome> take_census(Servers* servers, CensusOptions options) {
   if (trouble.empty() && is_cut_short) trouble = "the metaserver was restarted, or another one leads";
   if (trouble.empty()) co_return outcome;
   outcome.exit_code = kExitNotWell;
-  outcome.complaint = fmt::format("the census has not come to its end: {}. Try again when all is well", trouble);
+  outcome.complaint = fmt::format("garbage collection did not finish: {}. Try again when all is well", trouble);
   co_return outcome;
 }
 

@@ -76,7 +76,7 @@ Task<Outcome> restore(Servers* servers, std::string name) {
   const auto answer = co_await servers->change("checkpoint.restore", std::move(parameters));
   if (!answer.ok()) co_return complain(answer.error());
   if (const std::string* saved = answer->get<std::string>(); saved != nullptr && !saved->empty())
-    fmt::print("the metadata of now is saved, and \"mend checkpoint restore {}\" brings it back\n", *saved);
+    fmt::print("the current metadata is saved, and \"mend checkpoint restore {}\" brings it back\n", *saved);
   fmt::print("the metaserver starts anew from the checkpoint {}\n", name);
   std::fflush(stdout);
   co_await await_start(servers, epoch);
@@ -111,11 +111,12 @@ Task<Result<void>> rescue(Servers* servers, RestoreOptions options) {
   MENDFS_CO_TRY(const auto group,
                 rpc::from_answer<answers::GroupMembers>(co_await servers->ask_server(metaserver, "meta.members")));
   if ((!group.cluster.empty() || group.members.size() > 1) && found.state == "none")
-    co_return Error{ErrorCode::Refused,
-                    fmt::format("the metaserver at {} has a filesystem or the log of a group, which may be newer than "
-                                "the rescue copy: \"mend meta status\" says how to go on with it. To take the copy all "
-                                "the same, stop all metaservers, move their directories away, start one, and try again",
-                                to_string(metaserver))};
+    co_return Error{
+        ErrorCode::Refused,
+        fmt::format("the metaserver at {} has a filesystem or the log of a group, which may be newer than the metadata "
+                    "backup: \"mend meta status\" says how to go on with it. To use the backup anyway, stop all "
+                    "metaservers, move their directories away, start one, and try again",
+                    to_string(metaserver))};
   const std::vector<Address> unasked = co_await find_unasked_members(servers, options.dataservers);
   fmt::print("{}", describe_unasked(unasked));
   std::fflush(stdout);

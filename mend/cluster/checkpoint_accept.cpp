@@ -48,7 +48,7 @@ std::string loss_of_saved(const answers::SavedCheckpoint& saved) {
 std::string loss_of_accepting(const answers::HeldRestore& held, bool is_group) {
   std::string lines =
       "After this, the metadata from before the restore can no longer come back, nor what was deleted or overwritten "
-      "since. Rescue copies from before it are deleted.\n";
+      "since. Metadata backups from before the restore are deleted.\n";
   for (const answers::SavedCheckpoint& saved : held.saved) lines += loss_of_saved(saved);
   if (held.saved.empty())
     lines +=
@@ -81,7 +81,7 @@ Task<Outcome> accept_restore(Servers* servers, AcceptOptions options) {
     co_return Outcome{kExitNotWell, "nothing was changed: --yes accepts\n", ""};
   const Result<rpc::Value> accepted = co_await servers->change("checkpoint.accept", {});
   if (!accepted.ok()) co_return complain(accepted.error());
-  co_return Outcome{kExitDone, "the restore is accepted, and what was held for the way back is freed\n", ""};
+  co_return Outcome{kExitDone, "the restore is accepted, and the space that was held to undo it is freed\n", ""};
 }
 
 }  // namespace

@@ -33,16 +33,16 @@ std::string file_of_event(const NamedDamage& event) {
 }
 
 std::string outcome_of(const NamedDamage& event) {
-  if (!event.mended) return "not mended: no other copy could be had";
-  return fmt::format("mended from dataserver {} in {:.1f} ms", event.source.value_or(0), event.seconds * 1000);
+  if (!event.mended) return "not repaired: no other copy was available";
+  return fmt::format("repaired from dataserver {} in {:.1f} ms", event.source.value_or(0), event.seconds * 1000);
 }
 
 std::string describe_event(const answers::TrashEvent& event) {
   if (event.what == "orphans")
-    return fmt::format("{} a census {}\n", time_of(event.found_ns),
+    return fmt::format("{} garbage collection {}\n", time_of(event.found_ns),
                        orphans_text(event.files, event.bytes, event.held.value_or(false)));
   const std::string why =
-      event.server ? fmt::format("dataserver {} needed the space", *event.server) : "it had too many names";
+      event.server ? fmt::format("dataserver {} needed the space", *event.server) : "it had too many entries";
   return fmt::format("{} the trash expired {} early ({}): {}\n", time_of(event.found_ns),
                      count_of(event.files, "file", "files"), bytes_text(event.bytes), why);
 }
@@ -50,7 +50,8 @@ std::string describe_event(const answers::TrashEvent& event) {
 std::string describe_event(const answers::MountEvent& event) {
   std::string what = "was " + event.what;
   if (event.what == answers::MountEvent::kRestarted) what += ", as its worker had died: its log says more";
-  if (event.what == answers::MountEvent::kVanished) what = "ended without an unmount, or its host is asleep or cut off";
+  if (event.what == answers::MountEvent::kVanished)
+    what = "ended without an unmount, or its host is asleep or unreachable";
   return fmt::format("{} the mount {} {}\n", time_of(event.found_ns), event.mount, what);
 }
 
@@ -99,7 +100,7 @@ std::string EventLines::text() const {
 }
 
 std::string orphans_text(std::uint64_t files, std::uint64_t bytes, bool is_held) {
-  return fmt::format("found {} ({}), data that no file had. The trash keeps it {}: mend trash list /lost+found",
+  return fmt::format("found {} ({}), data that belongs to no file. The trash keeps it {}: mend trash list /lost+found",
                      count_of(files, "orphan", "orphans"), bytes_text(bytes),
                      is_held ? "until you empty it, since that is unusually much" : "for a week");
 }

@@ -43,7 +43,7 @@ std::string consequence(const std::vector<answers::GroupMember>& members) {
   const auto is_there = [&](const answers::GroupMember& member) { return votes(member) && member_answers(member); };
   const auto left = std::count_if(members.begin(), members.end(), is_there);
   const auto needed = std::count_if(members.begin(), members.end(), votes) / 2 + 1;
-  if (left < needed) return fmt::format("until {} of them are there, names cannot be looked up", needed);
+  if (left < needed) return fmt::format("until {} of them are running, the filesystem is unavailable", needed);
   if (left == needed) return "the others go on without it, but not without another one";
   return fmt::format("the others go on without it, and without {} more", left - needed);
 }
@@ -77,7 +77,7 @@ std::string describe_group(const answers::GroupStatus& status) {
   for (const answers::GroupMember& member : status.members) {
     const std::string& address = member.address;
     page += fmt::format("  {}: {}\n", address,
-                        is_unheard(member, status) ? "only the leader knows how it is"
+                        is_unheard(member, status) ? "only the leader knows its state"
                                                    : state_of_member(member, status.last, address == leader));
   }
   return page;

@@ -33,7 +33,7 @@ std::string describe_unasked(const std::vector<Address>& members) {
   if (members.empty()) return "";
   return fmt::format(
       "These metaservers could not be asked: {}. If one still has its directory, keep that: it may be newer than the "
-      "rescue copy.\n",
+      "metadata backup.\n",
       as_one_line(to_string(members)));
 }
 
@@ -86,7 +86,7 @@ Task<Result<void>> await_restore_from_dataservers(Servers* servers, Address meta
       if (group.ok() && group->leads) co_return Result<void>();
     }
     if (progress.ok() && progress->time_ns && !std::exchange(has_named_copy, true)) {
-      fmt::print("the metaserver starts anew from the rescue copy of {}, whose last change was at {}\n",
+      fmt::print("the metaserver starts anew from the metadata backup of {}, whose last change was at {}\n",
                  progress->dataserver.value_or(""), moment_text(*progress->time_ns));
       std::fflush(stdout);
     }

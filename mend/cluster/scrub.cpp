@@ -52,12 +52,12 @@ std::string describe_scrub(const ServerScrub& state) {
   const std::string who = fmt::format("dataserver {} {:<21} ", state.slot.slot, state.slot.address);
   if (!state.refusal.empty()) return fmt::format("{}refuses: {}\n", who, state.refusal);
   if (!state.has_answered) return who + "does not answer: mend status says more\n";
-  const std::string found = fmt::format("{} damaged, {} mended", state.scrub.blocks_bad, state.scrub.blocks_mended);
+  const std::string found = fmt::format("{} damaged, {} repaired", state.scrub.blocks_bad, state.scrub.blocks_mended);
   if (const std::string why = why_unchecked(state); !why.empty())
     return fmt::format("{}not all was checked: {} ({})\n", who, why, found);
   const bool is_running = state.scrub.running;
   if (!is_running && state.scrub.passes == 0) return who + "not scrubbed since it was started\n";
-  if (state.is_cut_short) return who + "did not get to the end: its log says why\n";
+  if (state.is_cut_short) return who + "did not finish: its log says why\n";
   return fmt::format("{}{} {} blocks{}, {}\n", who, is_running ? "scrubbing:" : "scrubbed", state.scrub.blocks_checked,
                      is_running ? fmt::format(" of about {}", state.scrub.blocks_total) : "", found);
 }
@@ -87,8 +87,8 @@ Outcome report(const std::vector<ServerScrub>& states, bool as_json) {
   if (!all_answer || left > 0) outcome.exit_code = kExitNotWell;
   if (left > 0)
     outcome.complaint = fmt::format(
-        "{} could not be mended: once all servers are up (mend status), scrub again; mend damaged lists the files that "
-        "cannot be read, and with --trash those in the trash",
+        "{} could not be repaired: once all servers are up (mend status), scrub again; mend damaged lists the files "
+        "that cannot be read, and with --trash those in the trash",
         count_of(left, "block", "blocks"));
   else if (!all_answer)
     outcome.complaint = "not all dataservers answer, or have checked all: once all is well (mend status), scrub again";

@@ -81,7 +81,8 @@ Task<Outcome> make_share(Servers* servers, ShareOptions options) {
   Outcome outcome;
   outcome.output = options.as_json ? print(json) : url + "\n";
   if (!options.as_json)
-    outcome.complaint = fmt::format("{} is shared with the rights of uid {}", as_one_line(share->path), share->uid);
+    outcome.complaint =
+        fmt::format("{} is shared with the permissions of uid {}", as_one_line(share->path), share->uid);
   if (share->gateway.empty())
     outcome.complaint += fmt::format("{}no gateway{} runs: start one, and put its address in the place of GATEWAY",
                                      options.as_json ? "" : "; ", share->is_public ? " with --s3" : "");

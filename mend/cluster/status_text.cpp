@@ -53,7 +53,7 @@ std::string rebuild_of(const answers::Dataserver& slot) {
 
 std::string describe_slot(const answers::Dataserver& slot, bool is_detailed) {
   std::string lines = fmt::format("dataserver {} {:<21} {}", slot.slot, slot.address, state_of(slot));
-  lines += is_detailed ? fmt::format("\n             {} blocks, {} mended, ", grouped(slot.figures().blocks),
+  lines += is_detailed ? fmt::format("\n             {} blocks, {} repaired, ", grouped(slot.figures().blocks),
                                      grouped(slot.figures().blocks_mended))
                        : "; ";
   lines += describe_disks({slot}) + (slot.is_volatile ? ", volatile\n" : "\n");
@@ -65,8 +65,8 @@ std::string describe_slot(const answers::Dataserver& slot, bool is_detailed) {
                          duration_of(blocked->blocked_ms));
   }
   if (const double lead = slot.clock_lead_ms.value_or(0); std::abs(lead) > kClockLeadMaxMs) {
-    lines += fmt::format("             its clock is {:.0f} ms {} the metaserver's: have NTP set both\n", std::abs(lead),
-                         lead > 0 ? "ahead of" : "behind");
+    lines += fmt::format("             its clock is {:.0f} ms {} the metaserver's: synchronise both with NTP\n",
+                         std::abs(lead), lead > 0 ? "ahead of" : "behind");
   }
   return lines;
 }
@@ -104,8 +104,8 @@ std::string describe_trash_reach(const answers::TrashStatus& trash, std::uint64_
     return fmt::format("{} ({})", duration(static_cast<double>(now - std::min(now, time)) / 1e9), moment_text(time));
   };
   std::string line = count == 0 ? "trash        empty"
-                                : fmt::format("trash        {}, {}, reaches back {}", count_of(count, "name", "names"),
-                                              bytes_text(trash.bytes), ago(oldest));
+                                : fmt::format("trash        {}, {}, covers the last {}",
+                                              count_of(count, "name", "names"), bytes_text(trash.bytes), ago(oldest));
   if (gaps != 0 && ((count > 0 && gaps >= oldest) || gaps + retention > now))
     line += "; space was short, so it is complete only for " + ago(gaps);
   return line + "\n";
@@ -135,9 +135,9 @@ std::string describe_received(const std::vector<answers::MirrorStatus>& all) {
 std::string describe_rescue(const answers::RescueStatus& rescue) {
   const std::string behind = duration(static_cast<double>(rescue.behind_seconds));
   if (rescue.dataservers.empty())
-    return fmt::format("metadata     no current rescue copy for {}{}\n", behind,
+    return fmt::format("metadata     no current metadata backup for {}{}\n", behind,
                        rescue.trouble ? " (" + *rescue.trouble + ")" : "");
-  return fmt::format("metadata     rescue copy on {} ({}), {} behind\n",
+  return fmt::format("metadata     metadata backup on {} ({}), {} behind\n",
                      count_of(rescue.dataservers.size(), "disk", "disks"), fmt::join(rescue.dataservers, ", "), behind);
 }
 
@@ -162,7 +162,8 @@ std::string rest_of_drain(const answers::ClusterStatus& status, const answers::D
 
 std::string trouble_in(const answers::ClusterStatus& status) {
   if (status.is_well()) return "";
-  if (!status.verdict || status.verdict->findings.empty()) return "the metaserver gave no verdict: another version?";
+  if (!status.verdict || status.verdict->findings.empty())
+    return "the metaserver reported no health status: it may run another version";
   const answers::Finding& worst = status.verdict->findings.front();
   return fmt::format("{}. {}", worst.title, worst.advice);
 }
@@ -184,7 +185,7 @@ std::string describe_leaving(const answers::ClusterStatus& status, const answers
     left += other.blocks_left;
     rate += other.blocks_per_second;
   }
-  std::string said = fmt::format("dataserver {} is being emptied: {}", slot.slot, rest_of_drain(status, slot));
+  std::string said = fmt::format("dataserver {} is draining: {}", slot.slot, rest_of_drain(status, slot));
   if (left > 0) said += fmt::format(", {} blocks being copied", grouped(left));
   if (left > 0 && rate > 0)
     said += fmt::format(", {}/s, {} for these", grouped(rate),
@@ -208,7 +209,7 @@ std::string describe(const std::string& metaserver, const answers::StatusReport&
   if (const std::size_t count = count_short(lists))
     lines += fmt::format("copies: {} of {} placement groups have fewer than they should\n", count, lists.size());
   if (!status.lost_ranges.empty())
-    lines += fmt::format("once given up as lost: the placement groups {}\n", fmt::join(status.lost_ranges, ", "));
+    lines += fmt::format("declared lost earlier: the placement groups {}\n", fmt::join(status.lost_ranges, ", "));
   if (status.rescue) lines += describe_rescue(*status.rescue);
   lines += describe_trash_reach(status.trash, status.time_ns);
   if (status.snapshots) lines += describe_held_space(*status.snapshots);

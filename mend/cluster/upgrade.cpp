@@ -37,22 +37,24 @@ bool are_only_clients_old(const answers::UpgradeStatus& upgrade) {
 std::string describe_program(const answers::Program& program) {
   const std::uint64_t oldest = program.oldest_level;
   const std::uint64_t newest = program.newest_level;
-  std::string levels = oldest == newest ? fmt::format("level {}", newest) : fmt::format("levels {}-{}", oldest, newest);
+  std::string levels = oldest == newest ? fmt::format("format version {}", newest)
+                                        : fmt::format("format versions {}-{}", oldest, newest);
   std::string version = program.version;
   if (newest == 0) {
     version = program.answers ? "before 1.0.0" : "unknown";
     levels.clear();
   }
-  return fmt::format("{:<11} {:<14} {:<13} {}{}\n", program.kind, version, levels, program.name,
+  return fmt::format("{:<11} {:<14} {:<21} {}{}\n", program.kind, version, levels, program.name,
                      program.answers ? "" : ", does not answer");
 }
 
 std::string describe_upgrade(const answers::UpgradeStatus& upgrade) {
   const std::uint64_t level = upgrade.level;
   const std::uint64_t next = upgrade.next_level;
-  std::string lines = fmt::format("The filesystem is at level {}. ", level);
+  std::string lines = fmt::format("The filesystem has format version {}. ", level);
   if (next > level)
-    lines += fmt::format("An upgrade to level {} is under way, and each host can still go back.\n", next);
+    lines +=
+        fmt::format("An upgrade to format version {} is under way, and each host can still be downgraded.\n", next);
   else
     lines += upgrade.is_under_way ? "Not all run the same version.\n" : "No upgrade is under way.\n";
   if (!upgrade.may_restart)
@@ -62,7 +64,7 @@ std::string describe_upgrade(const answers::UpgradeStatus& upgrade) {
   else
     lines += "The next host may be restarted.\n";
   if (are_only_clients_old(upgrade)) lines += fmt::format("Now {}.\n", kRenewClients);
-  if (upgrade.may_finish) lines += "All run the new version. `mend upgrade finish` ends the upgrade.\n";
+  if (upgrade.may_finish) lines += "All run the new version. `mend upgrade finish` completes the upgrade.\n";
   lines += "\n";
   for (const answers::Program& program : upgrade.programs) lines += describe_program(program);
   return lines;
@@ -122,9 +124,9 @@ std::string describe_finish(const answers::FinishedUpgrade& done) {
   const std::uint64_t level = done.level;
   std::string lines =
       level > done.level_before
-          ? fmt::format("The filesystem is at level {} now. Older versions are refused from now on.\n", level)
+          ? fmt::format("The filesystem has format version {} now. Older versions are refused from now on.\n", level)
           : fmt::format(
-                "There is nothing to finish: the filesystem is at level {}, and no program knows a newer one.\n",
+                "There is nothing to finish: the filesystem has format version {}, and no program knows a newer one.\n",
                 level);
   for (const std::string& client : done.shut_out) lines += fmt::format("shut out: {}\n", client);
   return lines;
@@ -139,10 +141,11 @@ Task<Result<answers::FinishedUpgrade>> finish_and_wait(Servers* servers, bool is
     const auto again =
         rpc::from_answer<answers::FinishedUpgrade>(co_await servers->change("upgrade.finish", parameters));
     if (!again.ok())
-      co_return Error(ErrorCode::Refused,
-                      fmt::format("the filesystem is at level {}, but old mounts may not be shut out yet ({}): type "
-                                  "this again",
-                                  done.level, again.error().message));
+      co_return Error(
+          ErrorCode::Refused,
+          fmt::format(
+              "the filesystem has format version {}, but old mounts may not be shut out yet ({}): type this again",
+              done.level, again.error().message));
     if (!again->is_fenced) continue;
     std::swap(done.shut_out, done.not_fenced);
     done.is_fenced = true;

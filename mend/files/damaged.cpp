@@ -43,10 +43,10 @@ Task<Outcome> list_damaged(Servers* servers, DamagedOptions options) {
     next = page->next;
   } while (!next.empty());
   if (count == 0) co_return Outcome{};
-  co_return Outcome{kExitNotWell, "",
-                    count_of(count, "file", "files") +
-                        " cannot be read: bring back the dataservers that are away (mend status), or restore from a "
-                        "backup"};
+  co_return Outcome{
+      kExitNotWell, "",
+      count_of(count, "file", "files") +
+          " cannot be read: bring back the dataservers that are offline (mend status), or restore from a backup"};
 }
 
 }  // namespace

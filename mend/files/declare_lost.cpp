@@ -19,15 +19,15 @@ Task<Outcome> declare_lost(Servers* servers, bool is_sure) {
     if (range.no_source) ranges.push_back(range.range);
   if (ranges.empty())
     co_return Outcome{kExitNotWell, "",
-                      "nothing can be given up: each block has a complete replica, or one that is away or still "
+                      "nothing can be given up: each block has a complete replica, or one that is offline or still "
                       "looking for its blocks (mend status)"};
   if (!is_sure)
     co_return Outcome{
         kExitNotWell,
         fmt::format("no dataserver has a complete copy of the placement groups {}\n", fmt::join(ranges, ", ")),
-        "nothing was done. mend damaged lists the files. If the dataservers run in the right directories "
-        "and their old disks are gone, add --yes: it cannot be undone. What a dataserver has from before it was away "
-        "is kept, so such files may show older bytes"};
+        "nothing was done. mend damaged lists the files. If the dataservers run in the right directories and their old "
+        "disks are gone, add --yes: it cannot be undone. What a dataserver has from before it went offline is kept, so "
+        "such files may show older bytes"};
   Outcome outcome;
   for (std::size_t i = 0; i < ranges.size(); ++i) {
     std::vector<rpc::Value> parameters{ranges[i]};

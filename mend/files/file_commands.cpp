@@ -35,7 +35,7 @@ Outcome judge_file(const CheckedFile& checked, std::string output) {
                         checked.file.path, count_of(counts.blocks_bad, "block", "blocks"))};
   if (counts.wrong > 0)
     return {kExitNotWell, std::move(output),
-            fmt::format("{} has {}: mend heal {} mends that", checked.file.path,
+            fmt::format("{} has {}: mend heal {} repairs that", checked.file.path,
                         count_of(counts.wrong, "bad copy", "bad copies"), checked.file.path)};
   if (!checked.silent.empty()) {
     const auto& [slot, why] = *checked.silent.begin();
@@ -84,14 +84,14 @@ Task<Outcome> heal(Servers* servers, FileOptions options) {
   json["mended"] = mended.count;
   std::string output = options.as_json
                            ? print(json)
-                           : fmt::format("{}: {} mended\n", options.path, count_of(mended.count, "copy", "copies"));
+                           : fmt::format("{}: {} repaired\n", options.path, count_of(mended.count, "copy", "copies"));
   Outcome outcome = judge_file(*checked, std::move(output));
   if (counts.wrong > 0 && !mended.failure.empty())
-    outcome.complaint = fmt::format("{} of {} could not be mended: {}", count_of(counts.wrong, "copy", "copies"),
+    outcome.complaint = fmt::format("{} of {} could not be repaired: {}", count_of(counts.wrong, "copy", "copies"),
                                     options.path, mended.failure);
   else if (counts.wrong > 0)
     outcome.complaint =
-        fmt::format("{} of {} could not be mended: no server that answers has a good one{}",
+        fmt::format("{} of {} could not be repaired: no server that answers has a good one{}",
                     count_of(counts.wrong, "copy", "copies"), options.path, counts.unknown > 0 ? kUnknown : "");
   co_return outcome;
 }

@@ -144,8 +144,7 @@ std::string describe_restore(const std::string& path, const FolderReply& reply, 
     lines += fmt::format("{} is taken{}: restored beside it as {}\n", as_one_line(joined_path(path, beside.path)),
                          to ? " there" : "", as_one_line(beside.name));
   if (reply.beside_count > reply.beside.size())
-    lines +=
-        fmt::format("And so {} more, each with .restored in its name.\n", reply.beside_count - reply.beside.size());
+    lines += fmt::format("And {} more, each with .restored in its name.\n", reply.beside_count - reply.beside.size());
   if (reply.left > 0)
     lines += fmt::format(
         "{} in the trash, from earlier deletions. {} {}\n", count_of(reply.left, "name stays", "names stay"),

@@ -158,8 +158,7 @@ Result<std::string> invite(const HostPlan& plan, const std::vector<Address>& met
     MENDFS_TRY(records.emplace_back(), make_token(kKeyFile, server, metaservers, now));
   }
   return fmt::format(
-      "Until {}, type on each other host, with its disks behind it, or with none if it only mounts:\n\n"
-      "    mend join {}\n",
+      "Until {}, type on each other host, followed by its disks, or by none if it only mounts:\n\n    mend join {}\n",
       end_of_token(records.back()), records.back().token.text());
 }
 

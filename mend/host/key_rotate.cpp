@@ -95,7 +95,7 @@ Task<Result<std::string>> finish_rotation(Servers* servers, std::string file, bo
   MENDFS_CO_TRY(const KeySpread before, co_await wait_for_spread(servers, &view, key));
   MENDFS_CO_TRY_VOID(check_finish(before, view, key.has_new, is_forced));
   if (!key.has_new && before.holding.empty() && before.silent.empty())
-    co_return std::string("There is no old key to end. mend key rotate makes a new one.\n");
+    co_return std::string("There is no old key to revoke. mend key rotate makes a new one.\n");
   const std::string lacking = before.who_lacks();
   MENDFS_CO_TRY_VOID(replace_key_lines(file, key.only_last()));
   const KeySpread after = co_await spread_the_end(servers, &view, key.only_last(), before.ready);
@@ -106,10 +106,10 @@ Task<Result<std::string>> finish_rotation(Servers* servers, std::string file, bo
     co_return Error(ErrorCode::Refused,
                     fmt::format("a server on {} does not answer, and may still accept the old key: type this again",
                                 fmt::join(silent, ", ")));
-  if (lacking.empty()) co_return std::string("The old key has ended, and so have its connections.\n");
+  if (lacking.empty()) co_return std::string("The old key is revoked, and its connections are closed.\n");
   co_return fmt::format(
-      "The old key has ended, except on hosts that lack the new one: {}.\n"
-      "They are shut out until root types there: mend join TOKEN\n",
+      "The old key is revoked, except on hosts that lack the new one: {}.\nThey are shut out until root types there: "
+      "mend join TOKEN\n",
       lacking);
 }
 

@@ -310,7 +310,7 @@ Result<void> HostWorker::run(std::vector<std::string> command, const char* failu
     return error_from_errno(error, "cannot run " + command[0]);
   int status = 0;
   if (::waitpid(child, &status, 0) == child && status == 0) return {};
-  return Error{ErrorCode::Refused, fmt::format("{}. Mend that, and type this command again", failure)};
+  return Error{ErrorCode::Refused, fmt::format("{}. Correct that, and type this command again", failure)};
 }
 
 void say_now(const std::string& text) {

@@ -93,7 +93,7 @@ Result<std::string> revoke_tokens(const std::string& key_file, const TokenOption
   }
   if (!lines.empty() || options.is_all) return lines;
   return Error{ErrorCode::Refused,
-               fmt::format("this host has no token {}: it has ended, or must be revoked on {}", id, maker)};
+               fmt::format("this host has no token {}: it has expired, or must be revoked on {}", id, maker)};
 }
 
 void add_token_revoke(CLI::App& group, Choice& choice) {

@@ -140,8 +140,8 @@ class DiskPlanner {
       const auto before = std::ranges::find(host_.disks, server.address, &HostDisk::address);
       const bool is_here = before != host_.disks.end() && host_.with_store.contains(before->folder);
       if (server.address.host != host_.name || !is_missing(server) || is_here) continue;
-      plan.notes.push_back(
-          fmt::format("{} takes the place of dataserver {}, and is filled from the others.", disk.folder, server.slot));
+      plan.notes.push_back(fmt::format("{} takes the place of dataserver {}, and is rebuilt from the other copies.",
+                                       disk.folder, server.slot));
       return server.address;
     }
     return std::nullopt;

@@ -93,7 +93,7 @@ Result<std::vector<HostDisk>> parse_disks(std::string_view file) {
     std::string folder = equals == std::string::npos ? "" : value_behind(line.text, equals);
     if (!address.ok() || !folder.starts_with('/') || !is_plain_path(folder))
       return Error{ErrorCode::Refused,
-                   fmt::format("line {} of {} is not like h1:2222 = \"/disk/a\": mend it", line.number, kDisksFile)};
+                   fmt::format("line {} of {} is not like h1:2222 = \"/disk/a\": correct it", line.number, kDisksFile)};
     disks.push_back({std::move(*address), std::move(folder)});
   }
   return disks;

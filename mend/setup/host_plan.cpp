@@ -253,10 +253,9 @@ Result<void> check_metadata(const HostFacts& host, const ClusterView& cluster, b
         host.metastore);
   if (!restores && !host.has_metadata && (host.disks.empty() || cluster.members.size() == 1))
     return refusal(
-        "these disks have the files of a filesystem, and this host lacks their names. Its metaservers were at {0}. If "
-        "one "
-        "still has its directory, begin on that host, and type here: mend join TOKEN {1}. If none has: mend init "
-        "--restore {1}",
+        "these disks have the files of a filesystem, and this host lacks their metadata. Its metaservers were at {0}. "
+        "If one still has its directory, begin on that host, and type here: mend join TOKEN {1}. If none has: mend "
+        "init --restore {1}",
         as_one_line(to_string(cluster.metaservers())), fmt::join(folders, " "));
   return {};
 }

@@ -42,9 +42,8 @@ void AdminMethods::add(rpc::MethodTable& methods, std::string name, std::string 
 void AdminMethods::add_to(rpc::MethodTable& methods) {
   add(methods, "ring.status", "S:",
       "ring.status(): the dataservers (host, rack, disk; state up, rebuilding or down; blocks_left, rate, eta_s; "
-      "blocks mended; writes "
-      "blocked, "
-      "on whom, for how long), sessions, work left. Example: ring.status()['slots'][0]['state'] -> 'up'",
+      "blocks repaired; writes blocked, on whom, for how long), sessions, work left. Example: "
+      "ring.status()['slots'][0]['state'] -> 'up'",
       &AdminMethods::status, Rights::Status);
   add(methods, "ring.health", "S:,S:i",
       "ring.health([seconds]): ring.status(), and in it the verdict: is_well, headline, findings (the worst first: "

@@ -55,8 +55,8 @@ Task<Result<rpc::Value>> ExportMethods::read(std::vector<rpc::Value> parameters)
   const auto found = exports_.find(id);
   if (found == exports_.end())
     co_return Error{ErrorCode::NotFound,
-                    "the export has ended: another metaserver leads, or it stood still for a minute, or too many run "
-                    "at once. Begin it again"};
+                    "the export was cancelled: the leader has changed, the export stalled for a minute, or too many "
+                    "run at once. Start it again"};
   const std::shared_ptr<Export> held = found->second;
   Export& out = *held;
   if (offset < out.offset || offset - out.offset > out.bytes.size())

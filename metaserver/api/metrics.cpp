@@ -33,7 +33,7 @@ constexpr Metric kMetrics[] = {
     {"inodes", "gauge", "Files, folders and other objects.", &answers::ClusterStatus::inodes},
     {"leader_changes_total", "counter", "Metaservers that have begun to lead since the filesystem was made.",
      &answers::ClusterStatus::epoch},
-    {"log_entries_total", "counter", "Changes of names and attributes since the filesystem was made.",
+    {"log_entries_total", "counter", "Metadata operations since the filesystem was made.",
      &answers::ClusterStatus::index},
     {"cuts_pending", "gauge", "Truncated and deleted files that some dataserver has not heard of.",
      &answers::ClusterStatus::cuts_pending},
@@ -110,7 +110,7 @@ std::string write_metrics(const answers::ClusterStatus& status, const CallTable&
     text.tell(prefix + metric.name, metric.type, metric.help, static_cast<double>(status.*metric.member));
   text.tell(kIsLeader, "gauge", kIsLeaderHelp, status.read_only.empty());
   if (const std::optional<answers::Verdict>& verdict = status.verdict) {
-    text.tell(prefix + "all_is_well", "gauge", "The verdict of mend status.", verdict->is_well);
+    text.tell(prefix + "all_is_well", "gauge", "The health status that mend status shows.", verdict->is_well);
     text.tell(prefix + "unreadable_files", "gauge", "Files that cannot be read: mend damaged lists them.",
               static_cast<double>(verdict->unreadable_files));
     text.tell(prefix + "ranges_sharing_a_host", "gauge",
@@ -120,8 +120,8 @@ std::string write_metrics(const answers::ClusterStatus& status, const CallTable&
   text.tell(prefix + "trash_entries", "gauge", "Names in the trash.", static_cast<double>(status.trash.entries));
   text.tell(prefix + "trash_bytes", "gauge", "The sizes of the files that only the trash has.",
             static_cast<double>(status.trash.bytes));
-  text.tell(prefix + "trash_is_short", "gauge", "Whether the trash reaches back less far than was set.",
-            status.trash.is_short);
+  text.tell(prefix + "trash_is_short", "gauge",
+            "Whether files were purged from the trash before their retention time was over.", status.trash.is_short);
   if (status.rescue) tell_of_rescue(text, prefix, *status.rescue);
   if (status.snapshots) tell_of_snapshots(text, prefix, *status.snapshots);
   text.begin(prefix + "job_waiting_seconds", "gauge", "For how long a job has waited: mend status says why.");
@@ -131,7 +131,8 @@ std::string write_metrics(const answers::ClusterStatus& status, const CallTable&
             static_cast<double>(status.sessions.size()));
   text.tell(prefix + "lost_ranges", "gauge", "Placement groups that were given up as lost.",
             static_cast<double>(status.lost_ranges.size()));
-  text.tell(prefix + "under_replicated_blocks", "gauge", "Blocks with a copy on a dataserver that lacks it or is away.",
+  text.tell(prefix + "under_replicated_blocks", "gauge",
+            "Blocks with a copy on a dataserver that lacks it or is offline.",
             static_cast<double>(under_replicated(slots)));
   const auto label = [](const answers::Dataserver& slot) {
     return MetricsText::Labels{{"slot", std::to_string(slot.slot)}, {"address", slot.address}};

@@ -41,7 +41,7 @@ void RingMethods::add_to(rpc::MethodTable& methods) {
       &RingMethods::move_server);
   add(methods, "ring.accept_old_metadata", "b:",
       "ring.accept_old_metadata(): after the metaserver's directory was restored from a backup, if not all dataservers "
-      "can answer: go on with what half of them know. Changes of names since the backup are lost. Example: "
+      "can answer: go on with what half of them know. Metadata operations since the backup are lost. Example: "
       "ring.accept_old_metadata() -> True",
       &RingMethods::accept_old_metadata);
 }

@@ -26,8 +26,8 @@ void ShareMethods::add_to(rpc::MethodTable& methods) {
   methods.add({"share.add", "S:ssibs,S:6sibs",
                "share.add(path, token, seconds, public, user): lets people read a file or a folder without an account, "
                "under /share/TOKEN/ of the gateways, or by S3 if it is public. 0 seconds: until it is revoked. Without "
-               "a user it is read with its owner's rights. Example: share.add('/docs', secrets.token_hex(20), 3600, "
-               "False, '') -> as in share.list()",
+               "a user it is read with its owner's permissions. Example: share.add('/docs', secrets.token_hex(20), "
+               "3600, False, '') -> as in share.list()",
                [this](Parameters parameters) { return add(std::move(parameters)); }});
   methods.add({"share.revoke", "S:s",
                "share.revoke(id): ends a share. Example: share.revoke('a1b2c3d4') -> as in share.list()",

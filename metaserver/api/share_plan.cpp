@@ -54,10 +54,9 @@ Result<void> check_is_readable(const protocol::ShareRecord& share, const protoco
   const protocol::User reader{share.uid, share.groups.front(), share.groups};
   const unsigned wanted = protocol::kMayRead | (share.is_folder ? protocol::kMaySearch : 0);
   if ((shared.mode & protocol::kHasAccessAcl) != 0 || protocol::may(reader, shared, "", wanted)) return {};
-  return Error{ErrorCode::AccessDenied,
-               fmt::format("it would be read with the rights of uid {}, who may not: change its mode or owner, or name "
-                           "another --user",
-                           share.uid)};
+  return Error{ErrorCode::AccessDenied, fmt::format("it would be read with the permissions of uid {}, who may not read "
+                                                    "it: change its mode or owner, or name another --user",
+                                                    share.uid)};
 }
 
 }  // namespace

@@ -54,19 +54,22 @@ answers::Program describe_participant(const Participant& one) {
 }  // namespace
 
 void UpgradeMethods::add_to(rpc::MethodTable& methods) {
-  methods.add({.name = "upgrade.status",
-               .signature = "S:",
-               .help = "upgrade.status(): the filesystem's level, the programs with their versions, may_restart (the "
-                       "next host) or why_wait, may_finish or why_not_finish. Example: upgrade.status()['level'] -> 17",
-               .handler = [this](const std::vector<rpc::Value>&) { return status(); },
-               .rights = Rights::Status});
-  methods.add({.name = "upgrade.finish",
-               .signature = "S:,S:b",
-               .help = "upgrade.finish([force]): raises the level once all programs know the next one. There is no way "
-                       "back. With force, older mounts and gateways are shut out. After 20 s it answers "
-                       "anyway, and names them as not_fenced: call again until is_fenced. Example: upgrade.finish() -> "
-                       "{'level_before': 17, 'level': 18, 'shut_out': [], 'not_fenced': [], 'is_fenced': True}",
-               .handler = [this](std::vector<rpc::Value> parameters) { return finish(std::move(parameters)); }});
+  methods.add(
+      {.name = "upgrade.status",
+       .signature = "S:",
+       .help =
+           "upgrade.status(): the filesystem's format version (level), the programs with their versions, may_restart "
+           "(the next host) or why_wait, may_finish or why_not_finish. Example: upgrade.status()['level'] -> 17",
+       .handler = [this](const std::vector<rpc::Value>&) { return status(); },
+       .rights = Rights::Status});
+  methods.add(
+      {.name = "upgrade.finish",
+       .signature = "S:,S:b",
+       .help = "upgrade.finish([force]): raises the format version once all programs know the next one. A downgrade is "
+               "then impossible. With force, older mounts and gateways are shut out. After 20 s it answers anyway, and "
+               "names them as not_fenced: call again until is_fenced. Example: upgrade.finish() -> {'level_before': "
+               "17, 'level': 18, 'shut_out': [], 'not_fenced': [], 'is_fenced': True}",
+       .handler = [this](std::vector<rpc::Value> parameters) { return finish(std::move(parameters)); }});
 }
 
 /// What a dataserver said a moment ago may be of the process before a restart.

@@ -72,7 +72,7 @@ void UserMethods::add_to(rpc::MethodTable& methods) {
   methods.add(
       {"user.add_limited", "S:ssssiAbbA,S:sss6iAbbA",
        "user.add_limited(name, access_key, secret_key, home, uid, groups, admin, read_only, buckets): as user.add, "
-       "with fewer rights. No buckets stand for all. Example: user.add_limited('web', secrets.token_hex(10), "
+       "with restrictions. No buckets stand for all. Example: user.add_limited('web', secrets.token_hex(10), "
        "secrets.token_hex(20), '/students/ann', 0, [], False, True, ['photos']) -> as in user.list()",
        changes(UserChange::Add)});
   methods.add({"user.rotate", "S:sss",
@@ -92,7 +92,7 @@ Task<Result<rpc::Value>> UserMethods::change(UserChange what, Parameters paramet
   MENDFS_CO_TRY(ChangeUser command, user_change_in(what, parameters));
   // Below that level, the command would be logged without its limits.
   if ((command.user.is_read_only || !command.user.buckets.empty()) && leading_.names.level() < 18)
-    co_return Error{ErrorCode::NotSupported, "keys with fewer rights work only after `mend upgrade finish`"};
+    co_return Error{ErrorCode::NotSupported, "restricted access keys work only after `mend upgrade finish`"};
   Command::Body body = std::move(command);
   MENDFS_CO_TRY(const Outcome outcome, co_await table_.change(std::move(body)));
   // A home may have been made.

@@ -58,7 +58,7 @@ Task<Result<void>> Census::take(Job& job) {
   MENDFS_CO_TRY_VOID(co_await trash_orphans());
   Command::Body body = EndCensus{result_};
   MENDFS_CO_TRY_VOID(co_await leading_.commit(std::move(body)));
-  leading_.env.log.info("a census has ended inodes={} dead={} orphans={}", result_.inodes, result_.dead,
+  leading_.env.log.info("garbage collection has finished inodes={} dead={} orphans={}", result_.inodes, result_.dead,
                         result_.orphans.files);
   co_return Result<void>();
 }
@@ -137,7 +137,7 @@ Task<Result<void>> Census::settle_page() {
       MENDFS_CO_TRY_VOID(findings.add(reply));
       next = std::min(next, reply.next);
     }
-    if (next <= survey.from) co_return Error{ErrorCode::Malformed, "a dataserver does not get on"};
+    if (next <= survey.from) co_return Error{ErrorCode::Malformed, "a dataserver makes no progress"};
     survey.from = next;
   }
 

@@ -20,10 +20,9 @@ CensusKeeper::CensusKeeper(Leading& leading, const RestoreGate& gate, SlotCalls&
 void CensusKeeper::add_to(rpc::MethodTable& methods) {
   methods.add({.name = "census.start",
                .signature = "S:,S:b",
-               .help =
-                   "census.start([force]): begins a census, after which the dataservers forget deleted files, and "
-                   "data that no file has is in the trash. Until a restore is accepted it needs `force`. Answers as "
-                   "census.status(). Example: census.start()['running'] -> True",
+               .help = "census.start([force]): begins garbage collection, after which the dataservers forget deleted "
+                       "files, and data that no file has is in the trash. Until a restore is accepted it needs "
+                       "`force`. Answers as census.status(). Example: census.start()['running'] -> True",
                .handler = [this](Parameters parameters) { return ask(std::move(parameters)); }});
   methods.add({.name = "census.status",
                .signature = "S:",
@@ -53,7 +52,7 @@ Task<Result<Progress>> CensusKeeper::step() {
   if (taken.ok()) co_return Progress();
   trouble_ = taken.error().message;
   // A dataserver or a mount is seen to come back. Only another census shows whether any other cause is gone.
-  if (check_ready().ok()) back_off_reason_ = "the last census has failed (" + trouble_ + ")";
+  if (check_ready().ok()) back_off_reason_ = "the last garbage collection has failed (" + trouble_ + ")";
   co_return taken.error();
 }
 
@@ -85,11 +84,10 @@ Task<Result<rpc::Value>> CensusKeeper::ask(Parameters parameters) {
   MENDFS_CO_TRY(const SharedRing ring, leading_.map.state());
   if (!ring) co_return Error{ErrorCode::NotFound, "there is no filesystem yet: the first mount makes it"};
   if (!is_forced && gate_.is_closed())
-    co_return Error{
-        ErrorCode::Busy,
-        "the metadata was restored, and the way back is open. A census puts the data of all newer files into "
-        "the trash. If the restore was the right one: mend checkpoint accept. To look at that data "
-        "first: mend census --force"};
+    co_return Error{ErrorCode::Busy,
+                    "the metadata was restored, and the undo window is open. Garbage collection would move the data of "
+                    "all newer files to the trash. If the restore was the right one: mend checkpoint accept. To look "
+                    "at that data first: mend census --force"};
   is_asked_ = true;
   job_.wake();
   co_return co_await status();

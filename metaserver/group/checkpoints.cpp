@@ -54,10 +54,9 @@ void Checkpoints::add_to(rpc::MethodTable& methods) {
                .handler = [this](Parameters) { return daily(); }});
   methods.add({.name = "checkpoint.restore",
                .signature = "s:s",
-               .help =
-                   "checkpoint.restore(name): the metaserver starts anew from this checkpoint. All later changes of "
-                   "names are lost, but first it makes a checkpoint of them, and answers with its name; '' if it has "
-                   "nothing to save. Example: checkpoint.restore('20260131-120000') -> '20260131-130000'",
+               .help = "checkpoint.restore(name): the metaserver starts anew from this checkpoint. All later metadata "
+                       "operations are undone, but first it makes a checkpoint of them, and answers with its name; '' "
+                       "if it has nothing to save. Example: checkpoint.restore('20260131-120000') -> '20260131-130000'",
                .handler = [this](Parameters parameters) { return restore(std::move(parameters)); }});
   methods.add({.name = "checkpoint.gone",
                .signature = "S:i",
@@ -98,7 +97,7 @@ Task<Result<std::string>> Checkpoints::make() {
 Task<Result<std::string>> Checkpoints::make_in_turn(std::string needed) {
   MENDFS_CO_TRY(const std::optional<ClusterRecord> cluster, member_.names().cluster());
   if (!cluster)
-    co_return Error{ErrorCode::NotFound, "this metaserver has no names yet: its first mount makes the filesystem"};
+    co_return Error{ErrorCode::NotFound, "this metaserver has no metadata yet: its first mount makes the filesystem"};
   MENDFS_CO_TRY_VOID(env_.disk.make_directory(kCheckpointsName));
   MENDFS_CO_TRY_VOID(remove_unfinished());
   MENDFS_CO_TRY(const std::vector<std::string> all, checkpoint_names(env_.disk));
@@ -163,8 +162,8 @@ Task<Result<rpc::Value>> Checkpoints::restore(Parameters parameters) {
   // It has the newest metadata, which cannot be saved yet.
   if (member_.restored_over() > 0 && member_.is_recovering())
     co_return Error{ErrorCode::Refused,
-                    "mend meta recover has not ended, so there would be no way back: start the dataservers, and wait "
-                    "until mend status answers"};
+                    "mend meta recover has not finished, so a restore could not be undone: start the dataservers, and "
+                    "wait until mend status answers"};
   Result<CheckpointFacts> usable = co_await check_checkpoint(env_, name);
   if (usable.code() == ErrorCode::NotFound && !member_.is_alone())
     usable = Error{ErrorCode::NotFound,
@@ -241,11 +240,9 @@ Result<void> Checkpoints::check_not_given_up(const std::string& name, const Chec
   MENDFS_TRY(const bool is_kept, member_.names().has_kept(facts.index, facts.epoch));
   if (is_kept) return {};
   if (!is_accepted)
-    return Error{
-        ErrorCode::Refused,
-        fmt::format("the checkpoint {} may have been given up with an earlier restore. Take the way back from the "
-                    "last restore first, and try again from there",
-                    name)};
+    return Error{ErrorCode::Refused, fmt::format("the checkpoint {} may have been given up with an earlier restore. "
+                                                 "Undo the last restore first, and try again from there",
+                                                 name)};
   return Error{ErrorCode::Refused,
                fmt::format("a restore has undone changes that the checkpoint {} has, and was accepted. Its clones and "
                            "snapshots may have other bytes by now. Take an older or a newer checkpoint",

@@ -238,8 +238,8 @@ Task<Result<Value>> GroupMethods::add_member(Parameters parameters) {
   MENDFS_CO_TRY(const RestoreRecord restore, member_.names().last_restore());
   if (met.release.newest < AcceptRestore::kSince && restore.epoch > accepted_here(env_.disk))
     co_return Error{ErrorCode::Refused,
-                    fmt::format("the metaserver at {} would free what the way back from the last restore needs: "
-                                "upgrade it first, or give that up with \"mend checkpoint accept\"",
+                    fmt::format("the metaserver at {} would free data that is needed to undo the last restore: upgrade "
+                                "it first, or close the undo window with \"mend checkpoint accept\"",
                                 address)};
   // The others will call it by the name that it has given itself.
   MENDFS_CO_TRY(const raft::Introduction again, co_await meet(met.address));

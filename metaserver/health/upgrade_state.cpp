@@ -61,13 +61,14 @@ Result<void> UpgradeState::check_finish(bool is_forced) const {
                                   one.release.version.empty() ? "an older version" : one.release.version));
   }
   if (servers.empty() && (clients.empty() || is_forced)) return {};
-  const char* advice = servers.empty() ? "Mount anew, and restart gateways, with the new version. One that has just "
-                                         "ended counts for 10 s more. Or shut them out "
-                                         "with --force: what they have not written yet is lost then"
-                                       : "Start these with the new version, or take them out of the filesystem";
+  const char* advice =
+      servers.empty()
+          ? "Upgrade these mounts (mend upgrade mounts), and restart these gateways. A client that has just exited is "
+            "listed for 10 s more. Or shut them out with --force, which loses the data that they have not written yet"
+          : "Start these with the new version, or take them out of the filesystem";
   if (!is_forced) servers.insert(servers.end(), clients.begin(), clients.end());
-  return Error{ErrorCode::Refused,
-               fmt::format("not all are ready for level {}: {}. {}", next, listing_of(std::move(servers)), advice)};
+  return Error{ErrorCode::Refused, fmt::format("not all are ready for format version {}: {}. {}", next,
+                                               listing_of(std::move(servers)), advice)};
 }
 
 }  // namespace mendfs::metaserver

@@ -187,7 +187,7 @@ Task<Result<void>> LayerKeeper::try_merge(TidyLayer* step, LayerStack stack) {
   }
   if (!may_touch(*step, check_safe().ok())) {
     rare_branch<"merge: a server goes away just before it">();
-    co_return Error{ErrorCode::Unavailable, "a server is away"};
+    co_return Error{ErrorCode::Unavailable, "a server is offline"};
   }
   const Result<Outcome> begun = co_await leading_.submitter.submit(*step);
   MENDFS_CO_TRY_VOID(refusal_of(begun));

@@ -163,7 +163,7 @@ Task<Result<void>> LayerSettler::sync_all() {
   const auto is_there = [this](Slot slot) { return leading_.map.watch()->view(slot).reachable; };
   for (const auto& entry : ring->lists->lists())
     if (!entry.second.holders.empty() && std::ranges::none_of(entry.second.slots(), is_there))
-      co_return Error{ErrorCode::Unavailable, "all dataservers that have some blocks are away"};
+      co_return Error{ErrorCode::Unavailable, "all dataservers that have some blocks are offline"};
   const protocol::CutsRequest nothing{
       .cluster = ring->cluster.cluster, .start = leading_.incarnation.start, .records = {}};
   std::vector<Task<Result<protocol::CutsReply>>> questions;

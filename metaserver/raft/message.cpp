@@ -50,10 +50,9 @@ Result<Message> decode_message(std::string_view bytes) {
   if (level > newest_level()) return too_new("the filesystem", level);
   // Level 16 has a 1 here. It would apply the log in another way.
   if (!bytes.empty() && level < kPromisedLevel)
-    return Error{ErrorCode::Refused,
-                 fmt::format("the other metaserver is of level {} and this one of level {}: install the same version "
-                             "of mendfs on all metaservers, and restart them",
-                             kFirstLevel, level_in_use())};
+    return Error{ErrorCode::Refused, fmt::format("the other metaserver uses format version {} and this one {}: install "
+                                                 "the same version of mendfs on all metaservers, and restart them",
+                                                 kFirstLevel, level_in_use())};
   message.level = level;
   unpacker.get(tag);
   unpacker.get(message.group);

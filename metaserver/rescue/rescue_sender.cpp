@@ -183,7 +183,7 @@ Task<Result<void>> RescueSender::drop_needless() {
   for (const protocol::RescueCopy& copy : all) {
     if (!is_needless(copy)) continue;
     if (copy.is_whole && !is_ours(copy))
-      leading_.env.log.warn("a rescue copy with undone changes is deleted dataserver={} epoch={} index={}", slot_,
+      leading_.env.log.warn("a metadata backup with undone changes is deleted dataserver={} epoch={} index={}", slot_,
                             copy.end.epoch, copy.end.index);
     protocol::DropRescueRequest request{.copy = copy.id};
     MENDFS_CO_TRY_VOID(co_await call(request));
@@ -216,7 +216,7 @@ Task<Result<void>> RescueSender::make_copy() {
     if (!orders_.is_urgent) co_await sleep_for(leading_.loop, kPauseAfterPiece);
     if (is_due_) MENDFS_CO_TRY_VOID(co_await tend());
   }
-  leading_.env.log.debug("a rescue copy is made dataserver={} bytes={}", slot_, export_->offset);
+  leading_.env.log.debug("a metadata backup is made dataserver={} bytes={}", slot_, export_->offset);
   co_return Result<void>();
 }
 

@@ -35,7 +35,7 @@ Task<Result<protocol::RescueCopies>> list_copies(Env& env, std::string dataserve
   if (listed.ok()) co_return listed;
   if (listed.reason() == Reason::NoSuchMethod)
     co_return Error{ErrorCode::Refused,
-                    fmt::format("the server at {} is no dataserver, or too old to have a rescue copy", dataserver)};
+                    fmt::format("the server at {} is no dataserver, or too old to have a metadata backup", dataserver)};
   co_return Error{ErrorCode::Unavailable,
                   fmt::format("the dataserver at {} must answer first: {}", dataserver, listed.error().message)};
 }
@@ -69,10 +69,9 @@ Result<void> check_recent(const OfferedCopy& taken, const std::vector<OfferedCop
 void Rescuer::add_to(rpc::MethodTable& methods) {
   methods.add({.name = "checkpoint.rescue",
                .signature = "S:A,S:As,S:Ass",
-               .help =
-                   "checkpoint.rescue(dataservers [, until_ns [, copy]]): a metaserver without a filesystem begins to "
-                   "restore the newest rescue copy. Name one dataserver at least. It answers as "
-                   "checkpoint.rescue_status. Example: checkpoint.rescue(['h1:2222'])",
+               .help = "checkpoint.rescue(dataservers [, until_ns [, copy]]): a metaserver without a filesystem begins "
+                       "to restore the newest metadata backup. Name one dataserver at least. It answers as "
+                       "checkpoint.rescue_status. Example: checkpoint.rescue(['h1:2222'])",
                .handler = [this](std::vector<rpc::Value> parameters) { return ask(std::move(parameters)); }});
   methods.add({.name = "checkpoint.rescue_status",
                .signature = "S:",
@@ -105,7 +104,7 @@ Task<Result<rpc::Value>> Rescuer::ask(std::vector<rpc::Value> parameters) {
   if (parameters.size() > 2) {
     MENDFS_CO_TRY(wish.copy, rpc::as_text(parameters, 2, "copy"));
     if (wish.copy.size() > name_of_copy({}).size())
-      co_return Error{ErrorCode::InvalidArgument, "the name of a rescue copy has 16 signs"};
+      co_return Error{ErrorCode::InvalidArgument, "the name of a metadata backup has 16 characters"};
   }
   const Mutex::Lock turn = co_await asking_.lock();
   const bool is_rescued = member_.restored_over() > 0 && env_.disk.list(checkpoint_path(kRescuedName)).ok();
@@ -132,7 +131,7 @@ void Rescuer::resume() {
   wish_ = std::move(*wish);
   addresses_.insert(wish_.dataservers.begin(), wish_.dataservers.end());
   if (is_fetching()) return;
-  tell("fetching", "the dataservers are asked for their rescue copies");
+  tell("fetching", "the dataservers are asked for their metadata backups");
   scope_.spawn(run());
 }
 
@@ -146,7 +145,7 @@ Result<void> Rescuer::check_blank() {
   MENDFS_TRY(const std::optional<ClusterRecord> cluster, member_.names().cluster());
   if (cluster)
     return Error{ErrorCode::Refused,
-                 "this metaserver has a filesystem. To take the dataservers' rescue copy in its place, stop all "
+                 "this metaserver has a filesystem. To take the dataservers' metadata backup in its place, stop all "
                  "metaservers, move their directories away, start one, and try again"};
   if (member_.introduce().members.size() > 1)
     return Error{ErrorCode::Refused,
@@ -199,7 +198,7 @@ Task<void> Rescuer::run() {
   }
   co_await sleep_for(env_.loop, kTakenShownFor);
   on_restore_();
-  member_.fail(Error{ErrorCode::Unavailable, "it starts anew from the rescue copy"});
+  member_.fail(Error{ErrorCode::Unavailable, "it starts anew from the metadata backup"});
 }
 
 Task<Result<void>> Rescuer::attempt() {
@@ -217,7 +216,7 @@ Task<Result<void>> Rescuer::attempt() {
   if (!wish_.copy.empty())
     std::erase_if(offers, [this](const auto& one) { return name_of_copy(one.copy) != wish_.copy; });
   if (offers.empty() && !all.empty())
-    co_return Error{ErrorCode::NotFound, "no rescue copy has that name. There are: " + describe_offers(all)};
+    co_return Error{ErrorCode::NotFound, "no metadata backup has that name. There are: " + describe_offers(all)};
   std::erase_if(offers, [this](const auto& one) { return one.copy.export_time > wish_.until; });
   MENDFS_CO_TRY_VOID(env_.disk.make_directory(kCheckpointsName));
   MENDFS_CO_TRY(const OfferedCopy taken, co_await fetch_best(std::move(offers)));
@@ -262,14 +261,14 @@ Task<Result<std::vector<std::string>>> Rescuer::find_dataservers() {
 
 /// A copy may end earlier than it was offered. Then another one may be better.
 Task<Result<OfferedCopy>> Rescuer::fetch_best(std::vector<OfferedCopy> offers) {
-  std::string why_none = wish_.until == INT64_MAX ? "no dataserver has a rescue copy of the metadata"
-                                                  : "no rescue copy reaches back to that time";
+  std::string why_none = wish_.until == INT64_MAX ? "no dataserver has a metadata backup of the metadata"
+                                                  : "no metadata backup reaches back to that time";
   // Without its log, only the export itself tells how new it is.
   for (OfferedCopy& offer : offers)
     if (offer.copy.log_size == 0) offer.copy.end.epoch = UINT64_MAX;
   while (!offers.empty()) {
     const auto best = std::ranges::min_element(offers, is_better_copy, &OfferedCopy::copy);
-    const std::string name = "the rescue copy of " + to_string(best->dataserver);
+    const std::string name = "the metadata backup of " + to_string(best->dataserver);
     tell("fetching",
          fmt::format("{} is being read, {} KiB", name, (best->copy.export_size + best->copy.log_size) >> 10));
     const Result<Fetched> fetched =

@@ -9,7 +9,7 @@ Task<Result<std::unique_ptr<StateExport>>> StateExport::begin(Leading& leading) 
   MENDFS_CO_TRY_VOID(leading.read_only.check());
   MENDFS_CO_TRY(const std::optional<ClusterRecord> cluster, leading.names.cluster());
   if (!cluster)
-    co_return Error{ErrorCode::NotFound, "this metaserver has no names yet: its first mount makes the filesystem"};
+    co_return Error{ErrorCode::NotFound, "this metaserver has no metadata yet: its first mount makes the filesystem"};
   auto begun = std::make_unique<StateExport>();
   protocol::ExportHead& head = begun->head_;
   head.cluster = cluster->cluster;

@@ -126,7 +126,7 @@ void SessionKeeper::notice_standstill() {
   const Time now = leading_.loop.now();
   if (now - awake_at_ > timing::kSessionRenew) {
     rare_branch<"fence: the metaserver has stood still">();
-    leading_.env.log.warn("the metaserver stood still: every session gets a full lease for_ms={}",
+    leading_.env.log.warn("the metaserver was stalled: every session gets a full lease for_ms={}",
                           std::chrono::duration_cast<std::chrono::milliseconds>(now - awake_at_).count());
     leases_.renew_all(now);
   }

@@ -66,7 +66,7 @@ Task<Result<void>> Truncates::until_safe(SetAttributesRequest request, Attribute
   const bool is_told = co_await cuts_.until_told(request.inode, leading_.loop.now() + timing::kMetaCallTimeout * 4 / 5);
   if (is_told) co_return Result<void>();
   co_return Error{ErrorCode::Unavailable,
-                  "another mount writes the file, and a dataserver that is away must hear of its new size first"};
+                  "another mount writes the file, and a dataserver that is offline must hear of its new size first"};
 }
 
 }  // namespace mendfs::metaserver

@@ -87,7 +87,7 @@ Result<bool> Subject::may(const Attributes& inode, unsigned wanted) const {
 
 Result<void> Subject::check(const Attributes& inode, unsigned wanted) const {
   MENDFS_TRY(const bool is_allowed, may(inode, wanted));
-  if (!is_allowed) return Error{ErrorCode::AccessDenied, "the rights of a folder do not let you do this"};
+  if (!is_allowed) return Error{ErrorCode::AccessDenied, "the permissions of a folder do not let you do this"};
   return {};
 }
 

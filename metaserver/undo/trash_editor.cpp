@@ -264,7 +264,7 @@ Task<Result<FolderReply>> TrashEditor::empty(Subject& subject) {
     }
   }
   if (ids.empty() && reply.left > 0)
-    co_return Error{ErrorCode::AccessDenied, "these files belong to others: only an administrator can drop them"};
+    co_return Error{ErrorCode::AccessDenied, "these files belong to others: only an administrator can purge them"};
   MENDFS_CO_TRY(reply.amount, co_await drop(std::move(ids)));
   co_return reply;
 }

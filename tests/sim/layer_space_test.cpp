@@ -336,7 +336,7 @@ TEST_CASE_METHOD(SmallDisks, "22: a merge that is stopped halfway changes no byt
   CHECK(is_merged("base"));
   CHECK(shrinks_to(base.size()));
   CHECK(is_right());
-  for (Slot slot = 0; slot < 3; ++slot) CHECK_FALSE(cluster.data(slot).log().contains("mended"));
+  for (Slot slot = 0; slot < 3; ++slot) CHECK_FALSE(cluster.data(slot).log().contains("repaired"));
 }
 
 TEST_CASE_METHOD(SmallDisks, "22: dropped blocks are no damage, and a rebuild does not bring them back", "[layers]") {

@@ -234,7 +234,8 @@ Result<void> Repairer::install(Range range, const std::vector<store::ReadPiece>&
   }
   for (const Run& run : better) on_installed_(range, run, source);
   node_.blocks_mended += event.count;
-  if (event.count > 0) node_.env.log.info("mended blocks={} inode={} first={}", event.count, event.inode, event.first);
+  if (event.count > 0)
+    node_.env.log.info("repaired blocks={} inode={} first={}", event.count, event.inode, event.first);
   return {};
 }
 

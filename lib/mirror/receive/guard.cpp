@@ -63,7 +63,7 @@ Task<Result<SeenFile>> see_when_closed(Folder& folder, SeenFile file) {
   for (const Time end = folder.loop().now() + 3 * timing::kSessionLease; file.was_open;) {
     if (folder.loop().now() >= end)
       co_return Error{ErrorCode::Unavailable,
-                      "it is open for writing, or its writer died and a dataserver is away. Try again"};
+                      "it is open for writing, or its writer died and a dataserver is offline. Try again"};
     co_await sleep_for(folder.loop(), timing::kUnmarkAfter);
     MENDFS_CO_TRY(file, co_await see_inode(folder.files(), file.origin));
   }

@@ -187,7 +187,8 @@ Result<void> Channel::accept_reply(Frame frame) {
     found->second.done.set(Error{header.code, std::move(header.message)});
   } else if (level_of_packed(unpacker.rest()) > level_in_use() && make_hello_().role == Role::Dataserver) {
     // This one would store the answer without what is new in it.
-    found->second.done.set(Error{ErrorCode::OutcomeUnknown, to_string(server_) + " has heard of a new level first"});
+    found->second.done.set(
+        Error{ErrorCode::OutcomeUnknown, to_string(server_) + " has heard of a new format version first"});
   } else {
     RawAnswer raw;
     raw.body = std::string(unpacker.rest());

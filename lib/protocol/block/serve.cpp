@@ -77,7 +77,7 @@ class Connection {
     }
     // What is new in it would not be stored.
     if (level_of_packed(unpacker.rest()) > level_in_use()) {
-      answer(header, Error{ErrorCode::Unavailable, "this dataserver has not heard of the new level yet"}, {});
+      answer(header, Error{ErrorCode::Unavailable, "this dataserver has not heard of the new format version yet"}, {});
       return {};
     }
     switch (header.type) {

@@ -22,9 +22,9 @@ Level take_level_mark(std::string_view& bytes) {
 }
 
 Error too_new(std::string_view what, Level level) {
-  return {ErrorCode::Refused,
-          fmt::format("{} is of level {}, and this program knows levels up to {}: install the newer version of mendfs",
-                      what, level, newest_level())};
+  return {ErrorCode::Refused, fmt::format("{} has format version {}, and this program knows format versions up to {}: "
+                                          "install the newer version of mendfs",
+                                          what, level, newest_level())};
 }
 
 Error unreadable(Level level) {
@@ -34,17 +34,18 @@ Error unreadable(Level level) {
 
 Result<void> check_release(std::string_view who, const Release& release, std::uint32_t level) {
   if (release.newest < level)
-    return Error{ErrorCode::Refused,
-                 fmt::format("{} runs {}, and the filesystem is at level {}: install the newer version of mendfs", who,
-                             release.newest == 0 ? "a version before 1.0.0"
-                                                 : fmt::format("version {}, which knows levels up to {}",
-                                                               release.version, release.newest),
-                             level)};
+    return Error{
+        ErrorCode::Refused,
+        fmt::format("{} runs {}, and the filesystem has format version {}: install the newer version of mendfs", who,
+                    release.newest == 0 ? "a version before 1.0.0"
+                                        : fmt::format("version {}, which knows format versions up to {}",
+                                                      release.version, release.newest),
+                    level)};
   if (release.oldest > level)
     return Error{
         ErrorCode::Refused,
-        fmt::format("{} runs version {}, which needs level {}, and the filesystem is at level {}: upgrade to a "
-                    "version of level {} first, and end that with `mend upgrade finish`",
+        fmt::format("{} runs version {}, which needs format version {}, and the filesystem has format version {}: "
+                    "upgrade to a release with format version {} first, and complete that with `mend upgrade finish`",
                     who, release.version, release.oldest, level, level + 1)};
   return {};
 }

@@ -45,7 +45,7 @@ class Dashboard(WithGateway):
         self.assertEqual((self.mnt / AWKWARD).read_bytes(), b"x" * 2000)
         page.click("nav a", "Events")
         page.wait_for(f"/{AWKWARD}")
-        page.wait_for("mended from dataserver")
+        page.wait_for("repaired from dataserver")
 
         self.system.dataserver(0).kill()
         page.click("nav a", "Overview")
@@ -147,7 +147,7 @@ class Dashboard(WithGateway):
         page.wait_for("left the trash early")
         self.assertIs(self.gateway.json("GET", "/api/events")[1]["metaserver_silent"], False)
         self.system.metaserver.kill()
-        page.wait_for("The events of the trash and the census are missing here")
+        page.wait_for("The events of the trash and of garbage collection are missing here")
 
     def test_orphans_and_events_of_an_unknown_kind_are_shown(self):
         page = self.browser()
@@ -158,8 +158,8 @@ class Dashboard(WithGateway):
         script = """return import("/web/events.js").then(({ eventList }) =>
           [...eventList({ events: arguments[0], paths: {} }, {}, 5).children].map((line) => line.textContent))"""
         usual, held, unknown = page.run(script, events)
-        self.assertRegex(usual, "A census found 2 orphans.*2.0 KiB.*for a week")
-        self.assertRegex(held, "A census found 1 orphan.*until you empty it")
+        self.assertRegex(usual, "Garbage collection found 2 orphans.*2.0 KiB.*for a week")
+        self.assertRegex(held, "Garbage collection found 1 orphan.*until you empty it")
         self.assertIn("a new kind", unknown)
 
     def test_after_a_drain_all_is_well_and_servers_keep_their_numbers(self):

@@ -299,7 +299,7 @@ class Grants(WithS3):
             self.assertIn("symbolic", run(folder, "share", path).stderr)
         self.assertIn("home /bob/d\n", run(outside, "user", "add", "bob", "--home", "bad/d", "--uid", "2345").stdout)
         for number, (folder, path) in enumerate(((outside, "good/"), (outside / "good", "."), (self.box, "../box"))):
-            self.assertIn(" /ann/box is shared with the rights of uid 1234", run(folder, "share", path).stderr)
+            self.assertIn(" /ann/box is shared with the permissions of uid 1234", run(folder, "share", path).stderr)
             self.assertIn("home /ann/box/new\n", run(folder, "user", "add", f"u{number}", "--home", f"{path}/new").stdout)
 
     def test_a_link_expires_and_a_restore_revives_none(self):

@@ -23,7 +23,7 @@ class Census(Scenario):
         return done.stdout
 
     def test_deleted_files_are_forgotten(self):
-        self.assertIn("No census has ended yet", self.said("census", "--status"))
+        self.assertIn("No garbage collection has finished yet", self.said("census", "--status"))
         for number in range(20):
             (self.system.mnt / str(number)).write_bytes(b"bytes")
         for number in range(1, 20):

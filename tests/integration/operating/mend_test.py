@@ -37,9 +37,9 @@ class Mend(Scenario):
         lines = page.splitlines()
         self.assertEqual(lines[0], f"metaserver   {f'127.0.0.1:{port}':<21} up, 2 inodes")
         self.assertEqual(lines[1], f"dataserver 0 {f'127.0.0.1:{system.dataserver(0).port}':<21} up")
-        self.assertRegex(lines[2], r"^             [\d,]+ blocks, 0 mended, [\d.]+ GiB free of [\d.]+ GiB, 0 MiB stored$")
+        self.assertRegex(lines[2], r"^             [\d,]+ blocks, 0 repaired, [\d.]+ GiB free of [\d.]+ GiB, 0 MiB stored$")
         self.assertEqual(lines[3], f"             in {system.dataserver(0).store.resolve()}")
-        self.assertRegex(lines[10], "^metadata     .*rescue copy")
+        self.assertRegex(lines[10], "^metadata     .*metadata backup")
         self.assertTrue(lines[11].startswith("mount        ") and lines[11].endswith(str(system.mnt)), lines[11])
         state = json.loads(self.mend("status", "--json", "--metaserver", port)[1])
         self.assertEqual((state["state"], len(state["slots"]), state["slots"][1]["state"]), ("ok", 3, "up"))
@@ -68,7 +68,7 @@ class Mend(Scenario):
         members = json.loads(self.mend("status", "--json", "--metaserver", ports)[1])["group"]["members"]
         self.assertEqual(len(members), 3)
         second.kill()
-        until_shown(2, f"metaserver   127.0.0.1:{dead.port} +down.*\n +start it again: until 2 of them are there")
+        until_shown(2, f"metaserver   127.0.0.1:{dead.port} +down.*\n +start it again: until 2 of them are running")
         for server in (dead, second):
             server.start()
         eventually(lambda: self.mend("status", "--metaserver", ports)[0] == 0, "all is well again")
@@ -88,7 +88,7 @@ class Mend(Scenario):
             line = follower.stdout.readline()
             follower.terminate()
         self.assertRegex(line, r"^[\d-]+ [\d:.]+ /folder/file: block \d+ was damaged on dataserver 1, found by the scrub, "
-                         r"mended from dataserver [02] in [\d.]+ ms\n$")
+                         r"repaired from dataserver [02] in [\d.]+ ms\n$")
         self.assertEqual(self.mend("events", "--metaserver", port), (0, line, ""))
         event = json.loads(self.mend("events", "--json", "--metaserver", port)[1])
         self.assertEqual((event["path"], event["server"], event["mended"]), ("/folder/file", 1, True))
@@ -203,7 +203,7 @@ class Mend(Scenario):
         self.assertIn("mend heal /folder/a file", complaint)
         self.assertEqual(json.loads(self.mend("info", file, "--json")[1])["copies_wrong"], 1)
         code, output, complaint = self.mend("heal", file)
-        self.assertEqual((code, output, complaint), (0, "/folder/a file: 1 copy mended\n", ""))
+        self.assertEqual((code, output, complaint), (0, "/folder/a file: 1 copy repaired\n", ""))
         self.assertEqual(self.mend("verify", file)[0], 0)
 
         self.assertEqual(self.mend("info", file.parent)[0], 1)
@@ -223,7 +223,7 @@ class Mend(Scenario):
             server.block.corrupt(number, block["block"], "delete")
         self.assertEqual(server.block.list(number), [])
         self.assertIn("5 missing", self.mend("info", folder / "file")[1])
-        self.assertEqual(self.mend("heal", folder / "file"), (0, "/folder/file: 5 copies mended\n", ""))
+        self.assertEqual(self.mend("heal", folder / "file"), (0, "/folder/file: 5 copies repaired\n", ""))
         self.assertEqual(len(server.block.list(number)), 5)
 
     def test_a_file_whose_bytes_were_moved(self):
@@ -251,7 +251,7 @@ class Mend(Scenario):
         system.corrupt(2, "/file")
         code, output, complaint = self.mend("--metaserver", system.metaserver.port, "scrub", "--wait")
         self.assertEqual((code, complaint), (0, ""), output)
-        self.assertRegex(output, r"dataserver 2 .* scrubbed \d+ blocks, 1 damaged, 1 mended")
+        self.assertRegex(output, r"dataserver 2 .* scrubbed \d+ blocks, 1 damaged, 1 repaired")
         self.assertEqual(self.mend("verify", system.mnt / "file")[0], 0)
         system.dataserver(0).kill()
         self.assertIn("does not answer", self.mend("scrub", "--status", "--at", system.mnt)[1])

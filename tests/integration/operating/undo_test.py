@@ -127,7 +127,7 @@ class Trash(WithTrash):
         self.assertEqual(len(entries), 8)
         self.assertEqual({(entry["uid"], entry["reason"]) for entry in entries}, {(os.geteuid(), "deleted")})
         self.assertIn(str(self.mnt), entries[0]["client"])
-        self.assertIn("reaches back", self.said("status"))
+        self.assertIn("covers the last", self.said("status"))
 
         self.assertIn("restored 4 files, 4 folders", self.said("trash", "restore", tree))
         self.assertEqual(without_times(tree), before)

@@ -227,7 +227,7 @@ class Upgrade(Scenario):
         system = self.system = self.cluster()
         (system.mnt / "file").write_text("kept")
         skipping = {**os.environ, "MENDFS_SKIP_A_RELEASE": "1"}
-        advice = f"upgrade to a version of level {self.state()['level'] + 1} first"
+        advice = f"upgrade to a release with format version {self.state()['level'] + 1} first"
         self.assertIn(advice, self.refusal(self.mount_command("ahead", NEW), env=skipping)[1])
         for server in (system.metaserver, system.dataserver(0)):
             self.assertEqual(server.terminate(), 0)

@@ -71,7 +71,7 @@ class OneFile(WithMend):
         for block, slot in slots.items():
             self.assertRegex(output, f"block {block}: good on dataserver \\d, damaged on dataserver {slot}\n")
         self.assertEqual(json.loads(self.mend("info", "/file", "--json")[1])["copies_wrong"], 3)
-        self.assertEqual(self.mend("heal", "/file"), (0, "/file: 3 copies mended\n", ""))
+        self.assertEqual(self.mend("heal", "/file"), (0, "/file: 3 copies repaired\n", ""))
 
     def test_the_holes_of_a_huge_file_cost_nothing(self):
         size = 200 << 30
@@ -81,7 +81,7 @@ class OneFile(WithMend):
             os.fsync(file.fileno())
         self.assertEqual(self.mend("verify", "/image"), (0, "/image: all 48 copies are good\n", ""))
         self.damage("/image", size // 512 - 1, 0)
-        self.assertEqual(self.mend("heal", "/image"), (0, "/image: 1 copy mended\n", ""))
+        self.assertEqual(self.mend("heal", "/image"), (0, "/image: 1 copy repaired\n", ""))
 
     def test_no_answer_is_no_good_answer(self):
         self.write("file", bytes(5000))
@@ -503,7 +503,7 @@ class ScriptedAnswers(Scenario):
         self.server.register_function(status, "scrub.status")
         code, complaint = self.mend("scrub", "--wait")
         self.assertEqual(code, 1)
-        self.assertIn("1 block could not be mended", complaint)
+        self.assertIn("1 block could not be repaired", complaint)
 
     def test_a_drain_is_not_done_because_nobody_reads_its_progress(self):
         self.server.answer("ring.drain_server", True)

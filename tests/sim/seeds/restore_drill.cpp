@@ -522,7 +522,7 @@ bool RestoreDrill::start_anew() {
   cluster_.start(cluster_.meta());
   disturb();
   // After an early power cut it fetches the rescue copy once more, and ends again.
-  const auto has_fetched = [&] { return cluster_.meta_host()->ended().ends_with("anew from the rescue copy"); };
+  const auto has_fetched = [&] { return cluster_.meta_host()->ended().ends_with("anew from the metadata backup"); };
   // After a recovery the program is ready before it serves. A blank one serves while it fetches, and a second longer.
   const auto serves = [&] {
     SimDisk& disk = cluster_.meta().disk();

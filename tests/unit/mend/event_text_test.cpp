@@ -31,7 +31,7 @@ TEST_CASE("An event says what was found where, by whom, and what came of it", "[
   NamedDamage event = event_of("read", true);
   CHECK(
       line_of_event(event).ends_with(".123 a file that was deleted or not found (inode 1099511627777): block 3 was "
-                                     "damaged on dataserver 1, found by a read, mended from dataserver 2 in 2.1 "
+                                     "damaged on dataserver 1, found by a read, repaired from dataserver 2 in 2.1 "
                                      "ms\n"));
   event.owner.path = "/a\nb";
   event.client = "host:7:/mnt";
@@ -39,9 +39,9 @@ TEST_CASE("An event says what was found where, by whom, and what came of it", "[
         std::string::npos);
   event = event_of("scrub", false);
   event.place.blocks = 12;
-  CHECK(line_of_event(event).ends_with(
-      ": 12 blocks from 3 on were damaged on dataserver 1, found by the scrub, not mended: no other copy could be "
-      "had\n"));
+  CHECK(
+      line_of_event(event).ends_with(": 12 blocks from 3 on were damaged on dataserver 1, found by the scrub, not "
+                                     "repaired: no other copy was available\n"));
 }
 
 TEST_CASE("Events of several dataservers are sorted by their times", "[mend]") {

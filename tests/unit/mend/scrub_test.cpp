@@ -40,10 +40,10 @@ TEST_CASE("a scrub does not blame the dataserver that has found something", "[me
     app.parse(command);
     return sim::run(world, choice.run(servers)).output;
   };
-  CHECK_THAT(output_of("scrub --status"), Catch::EndsWith("0 damaged, 0 mended\n"));
+  CHECK_THAT(output_of("scrub --status"), Catch::EndsWith("0 damaged, 0 repaired\n"));
   server.blocks_bad = 1;
   CHECK_THAT(output_of("scrub --status"),
-             Catch::Contains("1 damaged, 1 mended\n") && Catch::Contains("missing on another one: mend events"));
+             Catch::Contains("1 damaged, 1 repaired\n") && Catch::Contains("missing on another one: mend events"));
   CHECK_THAT(output_of("scrub --status --json"), Catch::EndsWith("]\n"));
 }
 

@@ -81,7 +81,7 @@ TEST_CASE("a drain with no placement group to go says what it waits for", "[mend
   group.copies = 1;
   answers::Dataserver slot = read_slot(slot_in("up"));
   slot.range_count = 2;
-  CHECK(describe_leaving(status, slot) == "dataserver 1 is being emptied: 2 of its placement groups to go\n");
+  CHECK(describe_leaving(status, slot) == "dataserver 1 is draining: 2 of its placement groups to go\n");
   slot.range_count = 0;
   CHECK_THAT(describe_leaving(status, slot), Catch::Contains("waits for the missing copies of 1 placement group "));
   group.complete.push_back(2);
@@ -120,11 +120,11 @@ TEST_CASE("the page has a line for everything", "[mend]") {
         "All is well\n\n"
         "metaserver   127.0.0.1:1111        up, 1,234,567 inodes\n"
         "dataserver 1 127.0.0.1:3333        up\n"
-        "             0 blocks, 0 mended, size not known\n"
+        "             0 blocks, 0 repaired, size not known\n"
         "dataserver 1 127.0.0.1:3333        up\n"
-        "             2,048 blocks, 3 mended, 15.0 GiB free of 20.0 GiB, 1 MiB stored\n"
+        "             2,048 blocks, 3 repaired, 15.0 GiB free of 20.0 GiB, 1 MiB stored\n"
         "             7 writes blocked on dataserver 2 for 5 s\n"
-        "once given up as lost: the placement groups 0, 2\n"
+        "declared lost earlier: the placement groups 0, 2\n"
         "mount        box:12:/mnt/a?b\n"
         "client       box:13:gateway on box:5000\n");
 }
@@ -159,14 +159,14 @@ TEST_CASE("dataservers stand under their hosts, and a hundred take a line each",
              Catch::EndsWith("inodes\n\n"
                              "host h9, rack r1: 2 dataservers, 400 MiB free of 600 MiB, 200 MiB stored\n"
                              "dataserver 2 127.0.0.1:3333        up\n"
-                             "             0 blocks, 0 mended, 400 MiB free of 600 MiB, 100 MiB stored\n"
+                             "             0 blocks, 0 repaired, 400 MiB free of 600 MiB, 100 MiB stored\n"
                              "dataserver 3 127.0.0.1:3333        up\n"
-                             "             0 blocks, 0 mended, 400 MiB free of 600 MiB, 100 MiB stored\n\n"
+                             "             0 blocks, 0 repaired, 400 MiB free of 600 MiB, 100 MiB stored\n\n"
                              "host h10, rack r1: 2 dataservers (1 down), 800 MiB free of 1.2 GiB, 200 MiB stored\n"
                              "dataserver 0 127.0.0.1:3333        up\n"
-                             "             0 blocks, 0 mended, 400 MiB free of 600 MiB, 100 MiB stored, volatile\n"
+                             "             0 blocks, 0 repaired, 400 MiB free of 600 MiB, 100 MiB stored, volatile\n"
                              "dataserver 1 127.0.0.1:3333        down for 12 s\n"
-                             "             0 blocks, 0 mended, 400 MiB free of 600 MiB, 100 MiB stored\n\n"));
+                             "             0 blocks, 0 repaired, 400 MiB free of 600 MiB, 100 MiB stored\n\n"));
   const std::string page = page_of(100, 50);
   CHECK(std::count(page.begin(), page.end(), '\n') < 145);
   CHECK_THAT(page,

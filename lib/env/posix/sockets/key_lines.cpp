@@ -18,7 +18,7 @@ constexpr std::size_t kNameSize = 8;
 constexpr std::size_t kLineCountMax = 16;
 constexpr std::string_view kNewMark = "new ";
 /// The advice is to copy, because a new key would shut this host out, and might overwrite the only copy of the old one.
-constexpr const char* kCopyAdvice = "copy the file from a host that has the filesystem's key";
+constexpr const char* kCopyAdvice = "copy the file from a host that has the cluster key";
 
 }  // namespace
 

@@ -43,7 +43,7 @@ TEST_CASE_METHOD(Three, "the next host waits for a server that is away, starting
   dataserver.answers = false;
   CHECK_THAT(state.why_to_wait(), Contains("d:2 does not answer"));
   metaserver.release = {18, 19, "1.2.0"};
-  CHECK_THAT(state.why_to_wait(), Contains("upgrade to a version of level 18 first"));
+  CHECK_THAT(state.why_to_wait(), Contains("upgrade to a release with format version 18 first"));
 }
 
 }  // namespace mendfs::metaserver::upgrade_state_test

@@ -262,7 +262,7 @@ TEST_CASE("a metaserver of another level is named in the log once a minute", "[g
   }
   const auto& lines = group.process(0).log().lines();
   CHECK(std::ranges::count_if(lines, [](const auto& line) {
-          return line.text.find("is of level 16 and this one of level") != std::string::npos;
+          return line.text.find("uses format version 16 and this one") != std::string::npos;
         }) == 2);
 }
 

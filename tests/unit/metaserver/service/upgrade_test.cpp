@@ -35,7 +35,7 @@ TEST_CASE("a new filesystem gets the newest level that its leader and its datase
   }
   SECTION("none, if they have no level in common") {
     const auto made = make_filesystem(cluster, {last_release(), next_release()}, own_release());
-    CHECK_THAT(made.meta.message, Catch::Contains("2223 runs version next, which needs level"));
+    CHECK_THAT(made.meta.message, Catch::Contains("2223 runs version next, which needs format version"));
     CHECK(cluster.store(0)->identity.blank);
   }
 }
