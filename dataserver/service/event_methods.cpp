@@ -55,7 +55,7 @@ void EventMethods::add_methods(rpc::MethodTable& table) {
   table.add({"events.list", "A:,A:s,A:i,A:si,A:ii",
              "events.list([after number [, count]]): damage that this dataserver found in its copies, the newest 1000 "
              "events at most: found_ns, found_by (read: a client of this session, scrub, rebuild, write, tool), "
-             "inode, first block, how many blocks, what (damaged, missing, old; emptied: all of the store), mended, "
+             "inode, first block, how many blocks, what (damaged, missing, old; emptied: all of the store), `mended`, "
              "the source of the good copy, "
              "seconds until then. Example: events.list() -> [{'number': '1785', 'inode': '1099511627777', 'first': 3, "
              "'blocks': 1, 'what': 'damaged', 'mended': True, 'source': 2, ...}]",

@@ -192,9 +192,8 @@ Task<void> RescueStore::scrub(std::uint64_t bytes_per_second) {
     const Result<void> verified = co_await verify(copy, pause);
     if (verified.ok() || !copies_.contains(copy.id)) continue;
     copies_.at(copy.id).is_damaged = true;
-    env_.log.warn(
-        "a metadata backup of the metadata is damaged, and the leader makes a new one copy={:016x} error=\"{}\"",
-        copy.id, verified.error().message);
+    env_.log.warn("a metadata backup is damaged, and the leader makes a new one copy={:016x} error=\"{}\"", copy.id,
+                  verified.error().message);
   }
 }
 

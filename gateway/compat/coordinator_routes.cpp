@@ -133,7 +133,7 @@ Answer recover(Backend* backend, std::string node) {
   Json answer;
   answer["status"] = "recovery started";
   answer["node"] = node;
-  if (!begun) answer["message"] = "The node is away. It recovers by itself as soon as it is back.";
+  if (!begun) answer["message"] = "The node is offline. It recovers by itself as soon as it is back.";
   co_return json_reply(answer);
 }
 
@@ -157,7 +157,7 @@ Answer checkpoint_node(Backend* backend, std::uint32_t slot) {
 
 Answer unless_away(Exchange* exchange, Backend* backend, std::uint32_t slot, Action action, Arguments arguments) {
   const Result<rpc::Value> server = co_await backend->cluster.ask(slot, "node.identity");
-  if (!server) co_return error_reply(503, "The dataserver of this node is away.");
+  if (!server) co_return error_reply(503, "The dataserver of this node is offline.");
   co_return co_await action(*exchange, std::move(arguments));
 }
 

@@ -98,9 +98,10 @@ std::string consequence(const HolderTable& lists, const std::set<Slot>& away) {
     writes_wait = writes_wait || there < list.write_min;
   }
   if (away.empty()) return "All dataservers are there.";
-  if (reads_wait) return "Reads and writes of blocks that only servers have that are away wait until one is back.";
+  if (reads_wait)
+    return "Blocks whose copies are all offline cannot be read or written until one of their servers is back.";
   if (writes_wait)
-    return "Reads go on from the other copies. Writes wait where they need a copy on a server that is away.";
+    return "Reads go on from the other copies. Writes wait where they need a copy on a server that is offline.";
   return "Reads and writes go on with the other copies.";
 }
 

@@ -160,8 +160,8 @@ Task<Result<rpc::Value>> Servers::call_metaserver(std::string method, std::vecto
   Result<rpc::Value> answer = co_await call(able.front(), method, parameters, timeout);
   if (election.winner && answer.reason() == Reason::NoKey)
     co_return Error{ErrorCode::NotPermitted,
-                    fmt::format("the metaserver at {} leads, and this user lacks the key to ask it from here: ask on "
-                                "its host, or as root or a member of the group mendfs",
+                    fmt::format("the metaserver at {} leads, and this user lacks the cluster key to ask it from here: "
+                                "ask on its host, or as root or a member of the group mendfs",
                                 to_string(*election.winner))};
   for (std::size_t i = 1; i < able.size() && answer.code() == ErrorCode::Unavailable; ++i) {
     Result<rpc::Value> next = co_await call(able[i], method, parameters, timeout);
@@ -178,6 +178,11 @@ Task<Result<rpc::Value>> Servers::call_metaserver(std::string method, std::vecto
   if (answer.ok() || is_declined(answer) || answer.reason() == Reason::Starting) co_return answer;
   if (answer.code() == ErrorCode::Unavailable && !election.winner && !election.why_no_leader.empty())
     co_return Error{ErrorCode::Unavailable, "no metaserver leads: " + election.why_no_leader};
+  if (answer.reason() == Reason::NoKey)
+    co_return Error{ErrorCode::Unavailable, Reason::NoKey,
+                    fmt::format("the metaserver at {} requires the cluster key: run this as root or as a member of the "
+                                "group mendfs, on a machine that has joined (mend join), or name the key with --key",
+                                metaserver())};
   const bool may_be_done = answer.code() == ErrorCode::OutcomeUnknown;
   co_return Error{may_be_done ? ErrorCode::OutcomeUnknown : ErrorCode::Unavailable,
                   fmt::format("no metaserver: {} ({})", answer.error().message, source_)};

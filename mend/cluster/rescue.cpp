@@ -86,7 +86,7 @@ Task<Result<void>> await_restore_from_dataservers(Servers* servers, Address meta
       if (group.ok() && group->leads) co_return Result<void>();
     }
     if (progress.ok() && progress->time_ns && !std::exchange(has_named_copy, true)) {
-      fmt::print("the metaserver starts anew from the metadata backup of {}, whose last change was at {}\n",
+      fmt::print("the metaserver starts anew from the metadata backup on {}, whose last change was at {}\n",
                  progress->dataserver.value_or(""), moment_text(*progress->time_ns));
       std::fflush(stdout);
     }

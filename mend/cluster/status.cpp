@@ -57,7 +57,8 @@ Task<Outcome> show_why_down(Servers* servers, Error error, bool as_json) {
 
 Task<Outcome> show_status(Servers* servers, bool as_json) {
   auto status = co_await ask_status(servers);
-  if (status.code() == ErrorCode::NotSupported || status.code() == ErrorCode::NotPermitted) {
+  if (status.code() == ErrorCode::NotSupported || status.code() == ErrorCode::NotPermitted ||
+      status.reason() == Reason::NoKey) {
     const char* page = status.code() == ErrorCode::NotSupported ? "The metaserver is of an older version\n"
                                                                 : "This user cannot ask the leading metaserver\n";
     const nlohmann::ordered_json json{{"state", "unknown"}, {"error", status.error().message}};

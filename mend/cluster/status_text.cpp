@@ -135,9 +135,9 @@ std::string describe_received(const std::vector<answers::MirrorStatus>& all) {
 std::string describe_rescue(const answers::RescueStatus& rescue) {
   const std::string behind = duration(static_cast<double>(rescue.behind_seconds));
   if (rescue.dataservers.empty())
-    return fmt::format("metadata     no current metadata backup for {}{}\n", behind,
+    return fmt::format("metadata     no current backup for {}{}\n", behind,
                        rescue.trouble ? " (" + *rescue.trouble + ")" : "");
-  return fmt::format("metadata     metadata backup on {} ({}), {} behind\n",
+  return fmt::format("metadata     backup on {} ({}), {} behind\n",
                      count_of(rescue.dataservers.size(), "disk", "disks"), fmt::join(rescue.dataservers, ", "), behind);
 }
 

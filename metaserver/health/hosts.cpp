@@ -131,7 +131,7 @@ std::vector<Finding> judge_hosts(const Health& health) {
                                  spread.hosts.size())});
   if (const std::string host = host_with_most_dataservers(health); !host.empty() && health.metaservers.size() > 1)
     found.push_back({Note, "metaservers", fmt::format("Host {} has more than half of the dataservers", host),
-                     "While it is down, no other metaserver can take over. Run more dataservers on the other hosts."});
+                     "While it is down, no other metaserver can take over. Add disks to the other hosts."});
   if (spread.has_only_volatile_copies) {
     const bool are_all = std::ranges::all_of(health.dataservers, &Health::Dataserver::is_volatile);
     found.push_back({are_all ? Note : Warn, "copies", "Some blocks are only in volatile stores",

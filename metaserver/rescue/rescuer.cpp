@@ -261,14 +261,14 @@ Task<Result<std::vector<std::string>>> Rescuer::find_dataservers() {
 
 /// A copy may end earlier than it was offered. Then another one may be better.
 Task<Result<OfferedCopy>> Rescuer::fetch_best(std::vector<OfferedCopy> offers) {
-  std::string why_none = wish_.until == INT64_MAX ? "no dataserver has a metadata backup of the metadata"
-                                                  : "no metadata backup reaches back to that time";
+  std::string why_none =
+      wish_.until == INT64_MAX ? "no dataserver has a metadata backup" : "no metadata backup reaches back to that time";
   // Without its log, only the export itself tells how new it is.
   for (OfferedCopy& offer : offers)
     if (offer.copy.log_size == 0) offer.copy.end.epoch = UINT64_MAX;
   while (!offers.empty()) {
     const auto best = std::ranges::min_element(offers, is_better_copy, &OfferedCopy::copy);
-    const std::string name = "the metadata backup of " + to_string(best->dataserver);
+    const std::string name = "the metadata backup on " + to_string(best->dataserver);
     tell("fetching",
          fmt::format("{} is being read, {} KiB", name, (best->copy.export_size + best->copy.log_size) >> 10));
     const Result<Fetched> fetched =

@@ -51,6 +51,10 @@ class Keys(HostScenario):
         self.assertIn("it has another key", self.refused_mount(system, ["--key", other]))
         # The mend of 1.0.0 looks for these words.
         self.assertIn("it wants the filesystem's key", self.refused_mount(system, []))
+        done = subprocess.run([*system.network["c"].enter, BIN / "mend", "status", "--metaserver", f"m:{META_PORT}"],
+                              capture_output=True, text=True, timeout=DEADLINE)
+        self.assertEqual((done.returncode, done.stdout), (2, "This user cannot ask the leading metaserver\n"))
+        self.assertIn("requires the cluster key", done.stderr)
         with system.network["c"].inside():
             for name, port in (("m", META_PORT), ("d0", DATA_PORT)):
                 self.assertEqual(http_status(port, "/health", system.network[name].address), 403)

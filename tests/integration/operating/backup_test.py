@@ -108,7 +108,7 @@ class FromDataservers(WithPage):
         lab = tree_of(self.mnt / "lab")
         [restore] = blocks_by_heading()["Restore from the dataservers"]
         self.places["h1:2222"] = f"127.0.0.1:{self.system.dataserver(0).port}"
-        eventually(lambda: "metadata backup on 2 disks (0, 1)" in self.mend("status").stdout, "status names the copies")
+        eventually(lambda: "backup on 2 disks (0, 1)" in self.mend("status").stdout, "status names the copies")
         eventually(lambda: f"in {self.system.dataserver(1).store.resolve()}" in self.mend("status").stdout, "and folders")
         self.assertIn("has a filesystem", self.attempt(restore).stderr)
         is_over, synced = threading.Event(), []
@@ -140,7 +140,7 @@ class FromDataservers(WithPage):
 
     def test_a_copy_that_cannot_be_written_is_replaced(self):
         self.begin()
-        eventually(lambda: "metadata backup on 2 disks" in self.mend("status").stdout, "there are copies")
+        eventually(lambda: "backup on 2 disks" in self.mend("status").stdout, "there are copies")
         server = self.system.dataserver(0)
         server.kill()
         [log] = server.store.glob("metadata/*.log")
@@ -151,7 +151,7 @@ class FromDataservers(WithPage):
 
     def test_wrong_words_are_refused(self):
         self.begin()
-        eventually(lambda: "metadata backup on" in self.mend("status").stdout, "there is a copy")
+        eventually(lambda: "backup on" in self.mend("status").stdout, "there is a copy")
         source = ["--from-dataservers", self.system.dataserver(0).port]
         for words in ([], ["name", *source], ["name", "--until", "2026-01-31 12:00:00"], [*source, "--until", "noon"]):
             self.assertEqual(self.mend("checkpoint", "restore", *words).returncode, 2, words)

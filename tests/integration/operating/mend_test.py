@@ -39,7 +39,7 @@ class Mend(Scenario):
         self.assertEqual(lines[1], f"dataserver 0 {f'127.0.0.1:{system.dataserver(0).port}':<21} up")
         self.assertRegex(lines[2], r"^             [\d,]+ blocks, 0 repaired, [\d.]+ GiB free of [\d.]+ GiB, 0 MiB stored$")
         self.assertEqual(lines[3], f"             in {system.dataserver(0).store.resolve()}")
-        self.assertRegex(lines[10], "^metadata     .*metadata backup")
+        self.assertRegex(lines[10], "^metadata     .*backup")
         self.assertTrue(lines[11].startswith("mount        ") and lines[11].endswith(str(system.mnt)), lines[11])
         state = json.loads(self.mend("status", "--json", "--metaserver", port)[1])
         self.assertEqual((state["state"], len(state["slots"]), state["slots"][1]["state"]), ("ok", 3, "up"))

@@ -41,7 +41,7 @@ class FailureDomains(Machines):
 
     def test_rescue_copies_on_the_disk_of_the_metaserver_are_not_enough(self):
         self.start([("h1", None), ("h1", None), ("h2", 50)])
-        eventually(lambda: "metadata backup on 3 disks" in self.run_mend("status").stdout, "all have a copy")
+        eventually(lambda: "backup on 3 disks" in self.run_mend("status").stdout, "all have a copy")
         self.system.dataserver(2).kill()
         eventually(lambda: "only the metaserver's own disk" in self.run_mend("status").stdout, "none counts")
 
