@@ -23,11 +23,11 @@ void RescueMethods::add_method(rpc::MethodTable& table, const char* help) {
 }
 
 void RescueMethods::add_methods(rpc::MethodTable& table) {
-  add_method<protocol::ListRescueRequest>(table, "For metaservers: the rescue copies of the metadata on this disk.");
-  add_method<protocol::AppendRescueRequest>(table, "For metaservers: the next changes for a rescue copy.");
-  add_method<protocol::FillRescueRequest>(table, "For metaservers: the next bytes of a rescue copy's export.");
-  add_method<protocol::DropRescueRequest>(table, "For metaservers: deletes a rescue copy.");
-  add_method<protocol::ReadRescueRequest>(table, "For metaservers: bytes of a rescue copy.");
+  add_method<protocol::ListRescueRequest>(table, "For metaservers: the metadata backups of the metadata on this disk.");
+  add_method<protocol::AppendRescueRequest>(table, "For metaservers: the next changes for a metadata backup.");
+  add_method<protocol::FillRescueRequest>(table, "For metaservers: the next bytes of a metadata backup's export.");
+  add_method<protocol::DropRescueRequest>(table, "For metaservers: deletes a metadata backup.");
+  add_method<protocol::ReadRescueRequest>(table, "For metaservers: bytes of a metadata backup.");
 }
 
 template <class Request>
@@ -42,7 +42,7 @@ Task<std::string> RescueMethods::answer(std::string packed) {
 Result<void> RescueMethods::check_caller(const Uuid& start) const {
   const store::Superblock& superblock = store_.superblock();
   if (superblock.leader.start.is_zero() || has_left(superblock) || level_in_use() < protocol::kRescueSince)
-    return Error{ErrorCode::Unavailable, "it takes no rescue copy now"};
+    return Error{ErrorCode::Unavailable, "it takes no metadata backup now"};
   return check_leader(superblock, start);
 }
 
@@ -84,7 +84,7 @@ Task<void> RescueMethods::run() {
   {
     const Mutex::Lock turn = co_await turn_.lock();
     const Result<void> loaded = co_await copies_.load();
-    if (!loaded.ok()) env_.log.warn("the rescue copies cannot be read error=\"{}\"", loaded.error().message);
+    if (!loaded.ok()) env_.log.warn("the metadata backups cannot be read error=\"{}\"", loaded.error().message);
   }
   while (!has_left(store_.superblock())) co_await sleep_for(env_.loop, timing::kHeartbeatEvery);
   for (bool has_warned = false;; has_warned = true) {
@@ -92,7 +92,7 @@ Task<void> RescueMethods::run() {
     if (copies_.list().empty()) co_return;
     if (!has_warned)
       env_.log.warn(
-          "this dataserver has left, and still has a rescue copy with the users' secret keys. Leave it running: it "
+          "this dataserver has left, and still has a metadata backup with the users' secret keys. Leave it running: it "
           "deletes its folder metadata as soon as the leader confirms that the copy is not needed");
     co_await sleep_for(env_.loop, kAskAboutCopiesEvery);
   }

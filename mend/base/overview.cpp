@@ -67,6 +67,7 @@ mend set /mnt/lab
 mend set --trash "30 days" /mnt/lab
 mend set --quota 500G --quota-files 100k /mnt/home/ann
 mend set --copies 2 --write-min 2 /mnt/scratch
+mend set --list
 mend du /mnt/lab
 mend clone /mnt/vm/base.img /mnt/vm/test.img
 mend trash list /mnt/lab/thesis

@@ -103,7 +103,9 @@ Task<Outcome> drain(Servers* servers, ServerChange change) {
   const auto answer =
       co_await servers->change(change.is_to_stay ? "ring.keep_server" : "ring.drain_server", std::move(parameters));
   if (!answer.ok()) co_return complain(answer.error());
-  const char* what = change.is_to_stay ? "stays" : "is being emptied, and leaves then: mend status says how far it is";
+  const char* what = change.is_to_stay
+                         ? "stays"
+                         : "is draining, and leaves the cluster when it is empty: mend status shows the progress";
   Outcome all;
   for (const std::uint64_t slot : *slots) {
     Outcome one{kExitDone, fmt::format("dataserver {} {}\n", slot, what), ""};
@@ -139,39 +141,41 @@ void run_on_choice(CLI::App& app, Choice& choice, std::shared_ptr<ServerChange> 
 
 void add_server_add(CLI::App& group, Choice& choice) {
   auto change = std::make_shared<ServerChange>();
-  CLI::App& app =
-      add_command(group, "add",
-                  "Adds a dataserver. Start it with --join in an empty directory first. New files use it at "
-                  "once.",
-                  choice);
-  cli::add_address(app, "address", change->address, "Where it is")->required();
+  CLI::App& app = add_command(
+      group, "add",
+      "Add a dataserver that was started by hand. Start it with --join and an empty directory first. New files use it "
+      "immediately. In an installed cluster, use mend join instead, which also sets up the service.",
+      choice);
+  cli::add_address(app, "address", change->address, "The dataserver, as HOST:PORT")->required();
   run_on_choice(app, choice, change, add_to_ring);
 }
 
 void add_server_drain(CLI::App& group, Choice& choice) {
   auto change = std::make_shared<ServerChange>();
   CLI::App& app = add_command(group, "drain",
-                              "Gives the blocks of a dataserver, a host or a rack to the others, while files are "
-                              "in use. Then it leaves. Refused if the others lack the space.",
+                              "Move all data off a dataserver, host or rack, and remove it. Files stay in use "
+                              "meanwhile. The command refuses if the other dataservers lack the space.",
                               choice);
-  app.add_option("servers", change->names, "Their IDs, addresses, hosts or racks, as in `mend status`")
+  app.add_option("servers", change->names, "Server IDs, addresses, hosts or racks, as \"mend status\" shows them")
       ->required()
       ->type_name("SERVER...");
-  app.add_flag("--wait", change->waits, "Return when it is empty, and print how far it is");
-  app.add_flag("--stop", change->is_to_stay, "It stays after all, with what it still has")->excludes("--wait");
+  app.add_flag("--wait", change->waits, "Show the progress, and wait until the drain has finished");
+  app.add_flag("--stop", change->is_to_stay,
+               "Cancel the drain. The dataserver stays, with the blocks that it still has")
+      ->excludes("--wait");
   run_on_choice(app, choice, change, drain);
 }
 
 void add_server_replace(CLI::App& group, Choice& choice) {
   auto change = std::make_shared<ServerChange>();
-  CLI::App& app =
-      add_command(group, "replace",
-                  "Gives the blocks of a dataserver to a new one, also if the old one is dead. Start the new "
-                  "one with --join in an empty directory first.",
-                  choice);
+  CLI::App& app = add_command(
+      group, "replace",
+      "Replace a dataserver with one that was started by hand. The old one may be dead. Start the new one with --join "
+      "and an empty directory first. In an installed cluster, swap the disk and restart its service instead.",
+      choice);
   app.add_option("server", change->slot, "The dataserver's ID, as in `mend server list`")->required()->type_name("ID");
-  cli::add_address(app, "address", change->address, "Where the new one is")->required();
-  app.add_flag("--wait", change->waits, "Return when it has everything, and print how far it is");
+  cli::add_address(app, "address", change->address, "The new dataserver, as HOST:PORT")->required();
+  app.add_flag("--wait", change->waits, "Show the progress, and wait until the new dataserver has all blocks");
   run_on_choice(app, choice, change, replace);
 }
 

@@ -134,7 +134,7 @@ Task<Outcome> run_other_end(Choice* choice, Servers* servers, std::string only) 
   mirror::Wire wire(site.loop(), pipe);
   Result<mirror::Hello> hello = co_await wire.expect<mirror::Hello>();
   if (!hello.ok()) co_return refuse(hello.error());
-  Result<void> opened = Error{ErrorCode::Refused, "this key of ssh may only pull " + only};
+  Result<void> opened = Error{ErrorCode::Refused, "this ssh key may only pull " + only};
   if (only.empty() || (hello->is_source && is_same_site_path(hello->path, only))) opened = co_await site.open(*servers);
   bool is_done = false;
   if (opened.ok()) {
@@ -154,32 +154,40 @@ void add_timer_options(CLI::App& app, MirrorOptions& options) {
     return std::string(is_fit ? "" : "write a time like 15m or 24h, of a minute at least, or off");
   };
   const auto take = [&options](const std::string& text) { options.timer = *parse_retention(text); };
-  app.add_option_function<std::string>("--every", take,
-                                       "Install a timer of systemd that runs it so often; off removes it")
+  app.add_option_function<std::string>(
+         "--every", take,
+         "Install a systemd timer that runs the mirror at this interval, such as 24h. off removes the timer")
       ->type_name("TIME")
       ->check(refusal);
   add_hold_time(app, "--period", options.wishes.every,
-                "Your own timer runs it so often: the target warns if two runs are missing");
+                "The interval of your own timer or cron job, so that the target can warn when two runs are missed");
 }
 
 }  // namespace
 
 void add_mirror(CLI::App& group, Choice& choice) {
   auto options = std::make_shared<MirrorOptions>();
-  CLI::App& app =
-      add_command(group, "mirror",
-                  "Takes a snapshot of a folder, and brings what has changed to another site, by ssh. After "
-                  "an interruption, type the same again.",
-                  choice);
-  app.add_option("source", options->source, "/lab, or HOST:/lab to pull")->type_name("FOLDER")->required();
-  app.add_option("target", options->target, "HOST:/lab to push, or /lab")->type_name("FOLDER")->required();
-  app.add_option("--keep", options->wishes.keep, "The target keeps so many of the mirror's snapshots, and held ones")
+  CLI::App& app = add_command(group, "mirror",
+                              "Mirror a folder to or from another site, over ssh. Each run takes a snapshot and "
+                              "transfers only the changes. After an interruption, repeat the command to resume.",
+                              choice);
+  app.add_option("source", options->source,
+                 "The folder to copy: /path at this site, or HOST:/path to pull from another site")
+      ->type_name("FOLDER")
+      ->required();
+  app.add_option("target", options->target,
+                 "The folder that receives it: HOST:/path to push to another site, or /path at this site")
+      ->type_name("FOLDER")
+      ->required();
+  app.add_option("--keep", options->wishes.keep,
+                 "Number of the mirror's snapshots that the target keeps, besides held ones")
       ->type_name("N")
       ->check(CLI::Range(1U, mirror::Wishes::kKeepMax))
       ->capture_default_str();
-  app.add_flag("--verify", options->wishes.verify, "Then read all on both sides, and compare");
+  app.add_flag("--verify", options->wishes.verify, "After the transfer, read all files at both sites and compare them");
   add_timer_options(app, *options);
-  app.add_option("--ssh", options->ssh, "ssh with options, as in \"ssh -p 2222\"")->type_name("COMMAND");
+  app.add_option("--ssh", options->ssh, "The ssh command with its options, such as \"ssh -p 2222\"")
+      ->type_name("COMMAND");
   add_receiving_options(app, *options);
   add_sending_options(app, *options);
   add_transfer_options(app, *options);
@@ -193,8 +201,11 @@ void add_mirror(CLI::App& group, Choice& choice) {
   });
 
   auto only = std::make_shared<std::string>();
-  CLI::App& end = add_command(group, kOtherEndCommand, "What mend mirror runs at the other site.", choice);
-  end.add_option("--pull-only", *only, "Refuse all but a pull of this folder")->type_name("FOLDER");
+  CLI::App& end = add_command(group, kOtherEndCommand,
+                              "Serve mend mirror at the other site. mend mirror starts this command through ssh. You "
+                              "name it yourself only in authorized_keys, to restrict an ssh key.",
+                              choice);
+  end.add_option("--pull-only", *only, "Allow nothing but pulling this folder")->type_name("FOLDER");
   end.callback([only, &choice] {
     choice.run = [only, &choice](Servers& servers) { return run_other_end(&choice, &servers, *only); };
   });

@@ -92,13 +92,15 @@ void add_sending_options(CLI::App& app, TransferOptions& options) {
     return size.ok() ? std::string() : size.error().message;
   };
   const auto take = [&options](const std::string& text) { options.wishes.bytes_per_second = *parse_byte_size(text); };
-  app.add_option_function<std::string>("--bwlimit", take, "Send at most so many bytes in a second, as in 10M")
+  app.add_option_function<std::string>("--bwlimit", take,
+                                       "Limit the transfer to this many bytes per second, such as 10M")
       ->type_name("SIZE")
       ->check(refusal);
 }
 
 void add_receiving_options(CLI::App& app, TransferOptions& options) {
-  add_hold_time(app, "--hold", options.wishes.hold, "Hold each snapshot that arrives for so long, as in 90d");
+  add_hold_time(app, "--hold", options.wishes.hold,
+                "Protect each received snapshot from deletion for this long, such as 90d");
   app.add_flag("--force", options.wishes.force,
                "If the target was changed or is not empty, save it in a snapshot and replace it");
 }

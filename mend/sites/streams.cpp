@@ -62,7 +62,7 @@ Task<Outcome> run_rollback(Choice* choice, Servers* servers, StreamOptions optio
   std::string saved_in;
   const std::function<void(const std::string&)> on_saved = [&](const std::string& name) {
     saved_in = name;
-    if (!options.as_json) say_now(fmt::format("The present is saved in the snapshot {}.\n", name));
+    if (!options.as_json) say_now(fmt::format("The previous contents are saved in the snapshot {}.\n", name));
   };
   const Result<mirror::RolledBack> done =
       co_await mirror::rollback(site.loop(), site.files(), options.path, options.snapshot, on_saved);
@@ -106,25 +106,29 @@ std::string refusal_of_no_name(const std::string& name) { return name.empty() ? 
 }  // namespace
 
 void add_send_and_receive(CLI::App& app, Choice& choice) {
-  CLI::App& send = add_command(app, "send", "Writes a snapshot to standard output, as a stream.", choice);
+  CLI::App& send = add_command(app, "send", "Write a snapshot to standard output, for mend receive.", choice);
   StreamOptions& sent = add_stream_options(send, run_stream, choice);
   send.add_option("name", sent.snapshot, "The snapshot")->type_name("NAME")->required()->check(refusal_of_no_name);
-  send.add_option("--since", sent.since, "Only the changes since this snapshot")
+  send.add_option("--since", sent.since, "Send only the changes since this snapshot")
       ->type_name("NAME")
       ->check(refusal_of_no_name);
   add_sending_options(send, sent);
   add_transfer_options(send, sent);
 
-  CLI::App& receive =
-      add_command(app, "receive", "Reads a stream from standard input into a folder, and takes its snapshot.", choice);
+  CLI::App& receive = add_command(app, "receive",
+                                  "Apply the output of mend send to a folder. The stream is read from standard input, "
+                                  "and its snapshot is created at the end.",
+                                  choice);
   StreamOptions& received = add_stream_options(receive, run_stream, choice);
   add_receiving_options(receive, received);
   add_transfer_options(receive, received);
 }
 
 void add_snapshot_rollback(CLI::App& group, Choice& choice) {
-  CLI::App& app = add_command(group, "rollback",
-                              "Makes a folder what a snapshot has. First it saves the present in another one.", choice);
+  CLI::App& app = add_command(
+      group, "rollback",
+      "Roll a folder back to a snapshot. Its current contents are first saved as the snapshot before-rollback-TIME.",
+      choice);
   StreamOptions& options = add_stream_options(app, run_rollback, choice);
   app.add_option("name", options.snapshot, "The snapshot")->type_name("NAME")->required();
   app.add_flag("--json", options.as_json, "Print JSON");

@@ -33,14 +33,14 @@ answers::SavedCheckpoint describe_saved(const std::string& name, const Result<On
 void GateMethods::add_to(rpc::MethodTable& methods) {
   methods.add({.name = "checkpoint.held",
                .signature = "S:",
-               .help = "checkpoint.held(): whether the way back from the last restore is open (is_held, seconds_left), "
-                       "and for each checkpoint that this metaserver saved before it, what only that one has: name, "
-                       "file_count, bytes, snapshot_count, the first files and snapshots, is_all. Example: "
-                       "checkpoint.held()['saved'][0]['file_count'] -> 12",
+               .help = "checkpoint.held(): whether the undo window of the last restore is open (is_held, "
+                       "seconds_left), and for each checkpoint that this metaserver saved before it, what only that "
+                       "one has: name, file_count, bytes, snapshot_count, the first files and snapshots, is_all. "
+                       "Example: checkpoint.held()['saved'][0]['file_count'] -> 12",
                .handler = [this](const std::vector<rpc::Value>&) { return held(); }});
   methods.add({.name = "checkpoint.accept",
                .signature = "b:",
-               .help = "checkpoint.accept(): gives up the way back from the last restore, and frees what was held for "
+               .help = "checkpoint.accept(): closes the undo window of the last restore, and frees what was held for "
                        "it. False: nothing was held. Example: checkpoint.accept() -> True",
                .handler = [this](const std::vector<rpc::Value>&) { return accept(); }});
 }

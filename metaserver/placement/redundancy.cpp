@@ -28,8 +28,8 @@ Result<StorageSetting> check(const StorageSetting& present, const RedundancyKeep
   if (copies < 1 || copies > kCopyCountMax) return wrong(fmt::format("files have 1 to {} copies", kCopyCountMax));
   if (copies > server_count)
     return wrong(
-        fmt::format("{} copies need as many dataservers, and there are {}: take fewer, or add one first: mend "
-                    "server add HOST:PORT",
+        fmt::format("{} copies need as many dataservers, and there are {}: take fewer, or add one first: mend join, or "
+                    "for servers started by hand mend server add HOST:PORT",
                     copies, server_count));
   const bool waits_for_all = present.write_min == present.copy_count;
   const std::uint64_t as_before = waits_for_all ? copies : std::min<std::uint64_t>(present.write_min, copies);

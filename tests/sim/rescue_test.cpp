@@ -683,7 +683,7 @@ TEST_CASE_METHOD(Undone, "a dataserver that has left while silent keeps its resc
   cluster.start_all();
   world.run_for(1min);
   REQUIRE(has_all(good));
-  CHECK(cluster.data(0).log().contains("still has a rescue copy"));
+  CHECK(cluster.data(0).log().contains("still has a metadata backup"));
   Names kept = files_on(0, ".export");
   std::erase_if(kept, [&](const std::string& name) { return !good.contains(name); });
   CHECK(missing_after_rescue(INT64_MAX, kept.begin()->substr(9, 16)) == Names());

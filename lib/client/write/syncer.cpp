@@ -43,7 +43,7 @@ std::vector<protocol::Channel::Use> use_replicas(Servers& servers, Range range) 
   return list == nullptr ? std::vector<protocol::Channel::Use>() : servers.use(*list);
 }
 
-Error away() { return {ErrorCode::Unavailable, "the dataserver is away"}; }
+Error away() { return {ErrorCode::Unavailable, "the dataserver is offline"}; }
 
 }  // namespace
 

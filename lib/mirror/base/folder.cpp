@@ -90,7 +90,7 @@ const Snapshot* with_key(const std::vector<Snapshot>& all, const std::optional<S
 
 Task<Result<Folder>> Folder::open(Loop& loop, client::Filesystem& files, std::string path, IfMissing if_missing) {
   if (level_in_use() < kStreamLevel)
-    co_return Error{ErrorCode::NotSupported, "this needs level 18: run mend upgrade finish first"};
+    co_return Error{ErrorCode::NotSupported, "this needs format version 18: run mend upgrade finish first"};
   if (!path.starts_with('/')) co_return Error{ErrorCode::InvalidArgument, path + ": a path begins with a slash here"};
   std::vector<std::string> names = names_in(path);
   std::erase_if(names, [](const std::string& name) { return name.empty() || name == "."; });

@@ -112,7 +112,7 @@ class Mirror(Scenario):
         self.assertEqual(said("/lab", "site2:/a/b"), (1, "mend: site2: /a/b: there is no folder a on the way to it"))
         self.assertRegex(said("/lab", "site2:/lab", ssh="false")[1], "connection to mend on site2 has failed")
         self.second.authorize('restrict,command="mend mirror-end --pull-only /lab"')
-        self.assertEqual(said("/lab", "site2:/lab"), (1, "mend: site2: this key of ssh may only pull /lab"))
+        self.assertEqual(said("/lab", "site2:/lab"), (1, "mend: site2: this ssh key may only pull /lab"))
 
     def test_a_remote_shell_that_prints_is_named(self):
         for rest in ("exec mend mirror-end", "exit 1"):
