@@ -15,6 +15,19 @@ _MANUAL_WORDS = {
     r"(?<!power )cuts?(?! off| short)": "truncation",
     r"heirs?": "replacement",
     r"obey(s|ed)?": "active metaserver",
+    r"(at|of|to|new|needs|knows) levels?(?! of)": "format version",
+    r"[Cc]hanges? of names": "metadata operation",
+    r"rights": "permissions",
+    r"([Aa]|[Tt]he|last) census": "garbage collection",
+    r"[Rr]escue cop(y|ies)": "metadata backup",
+    r"way back": "undo window",
+    r"gives? way": "is purged early",
+    r"[Mm]end(ed|s|ing)": "repair",
+    r"being filled": "rebuilding",
+    r"being emptied": "draining",
+    r"st(ands?|ood) still": "stall",
+    r"(is|are|was|were) away": "offline",
+    r"keepers?": "supervisor",
 }
 
 _STRING = r'"(?:\\.|[^"\\\n])*"'

@@ -17,16 +17,16 @@ export const isSilent = (member) => !member.is_self && (member.silent_ms ?? Infi
 const aboutClock = (slot) => Math.abs(slot.clock_lead_ms ?? 0) > CLOCK_LEAD_MS && {
   level: "note", page: "clocks",
   title: `The clock of ${serverName(slot)} is wrong by ${Math.round(Math.abs(slot.clock_lead_ms))} ms`,
-  text: "Have NTP set the clocks of all machines. Only the times of files suffer.",
+  text: "Synchronise the clocks of all machines with NTP. Only the timestamps of files are affected.",
 };
 
 /** What is wrong, the worst first. With nothing but notes, all is well. `status`: as /api/status tells it. */
 export function advice(status) {
   if (status.state === "down")
     return [{ level: "bad", title: "No metaserver answers", page: "metadata",
-      text: `Start the metaserver at ${status.metaserver} again. Until then, names cannot be looked up.` }];
+      text: `Start the metaserver at ${status.metaserver} again. Until then, the filesystem is unavailable.` }];
   const findings = status.verdict?.findings ??
-    [{ level: "bad", about: "metaservers", title: "The metaserver gives no verdict", advice: "Is it of another version?" }];
+    [{ level: "bad", about: "metaservers", title: "The metaserver reports no health status", advice: "It may run another version." }];
   return [
     ...findings.map(({ level, about, title, advice: text }) => ({ level, title, text, page: PAGES[about] })),
     ...(status.slots ?? []).map(aboutClock).filter(Boolean),

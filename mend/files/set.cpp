@@ -12,6 +12,7 @@
 #include "answers/folder_settings.h"
 #include "base/byte_size.h"
 #include "base/text.h"
+#include "cli/quantities.h"
 #include "cli/redundancy.h"
 #include "mend/base/answer.h"
 #include "mend/base/commands.h"
@@ -60,7 +61,7 @@ Result<std::uint64_t> parse_quota_of_files(std::string_view text) {
 }
 
 Result<std::uint32_t> parse_stripe(std::string_view text) {
-  const Result<std::uint64_t> size = parse_byte_size(text);
+  const Result<std::uint64_t> size = cli::parse_binary_size(text);
   if (size.ok() && std::has_single_bit(*size) && *size >= kBlockSizeMin && *size <= kStripeSizeMax)
     return static_cast<std::uint32_t>(*size);
   return Error{ErrorCode::InvalidArgument, "the stripe is 512, 1K, 2K, 4K, ... up to 64M"};
@@ -237,28 +238,30 @@ Task<Outcome> list_own_settings(Servers* servers, SetOptions options) {
 void add_set(CLI::App& group, Choice& choice) {
   auto options = std::make_shared<SetOptions>();
   CLI::App& app = add_command(group, "set",
-                              "Sets how the files in a folder are kept, and says which losses they survive. Existing "
-                              "files are migrated in the background. Clones share no blocks afterwards, so each takes "
-                              "its full size. Also sets its quota and its trash. What is not "
-                              "named stays as it is.",
+                              "Show or change a folder's copies, quota and trash. Settings that you do not name stay "
+                              "unchanged, and without options the command shows the current ones and which failures "
+                              "the files survive. After a change of copies, block size or stripe, existing files are "
+                              "migrated in the background. Clones then share no blocks, so each takes its full size.",
                               choice);
   cli::add_redundancy(app, options->wanted);
   add_setting(app, "--stripe", options->stripe_size, &parse_stripe,
-              "So many bytes in a row go to one dataserver, from one block (the default) up to 64M. Hard disks want 4M")
+              "How many consecutive bytes of a file go to one dataserver: a power of two from one block up to 64M. It "
+              "is 4M in an installed cluster, which suits hard disks, and one block in the original layout")
       ->type_name("SIZE");
   add_setting(app, "--audit", options->audit, &parse_on_or_off,
-              "Whether a read also checks the other copies (on). Off saves disk time, and leaves them to the scrub")
+              "The read audit: whether each read also verifies the other copies. With off, the scrub verifies them, "
+              "which saves disk time. It is off in an installed cluster, and on in the original layout")
       ->type_name("on|off");
   protocol::FolderSettings& settings = options->settings;
   add_setting(app, "--trash", settings.trash, &parse_retention,
-              "Keep deleted and replaced files for so long, as in 24h or 7d, unless their space is needed; off; or "
-              "inherit: as the folder above")
+              "How long deleted and replaced files are kept, unless their space is needed: a duration such as 7d, off, "
+              "or inherit (from the parent folder). It is 24h in an installed cluster")
       ->type_name("TIME");
   add_setting(app, "--quota", settings.quota_bytes, &parse_quota,
-              "All files below have at most this size together, as in 100G. 0 or off: no quota")
+              "Limit the total size of the files in the folder, such as 100G. 0 or off removes the limit")
       ->type_name("SIZE");
   add_setting(app, "--quota-files", settings.quota_files, &parse_quota_of_files,
-              "At most so many files and folders are below. 0 or off: no quota")
+              "Limit the number of files and subfolders, such as 100k. 0 or off removes the limit")
       ->type_name("N");
   CLI::Option* list = app.add_flag("--list", options->lists,
                                    "List the folders with settings of their own: all, or those at and below PATH");
@@ -266,7 +269,8 @@ void add_set(CLI::App& group, Choice& choice) {
        {"--copies", "--write-min", "--block-size", "--stripe", "--audit", "--trash", "--quota", "--quota-files"})
     list->excludes(setting);
   app.add_flag("--json", options->as_json, "Print JSON");
-  add_path(app, "path", options->path, "The folder, in a mount, or as /folder from the root of the filesystem", choice)
+  add_path(app, "path", options->path, "The folder: a path in a mount, or /folder from the root of the filesystem",
+           choice)
       ->check(refusal_of_local_path);
   app.callback([options, &choice] {
     if (options->lists) {

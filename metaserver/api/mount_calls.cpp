@@ -49,7 +49,7 @@ Task<Result<OpenSessionRequest::Answer>> MountCalls::open(OpenSessionRequest req
   MENDFS_CO_TRY_VOID(co_await creator_.ensure_cluster(std::move(first)));
   MENDFS_CO_TRY_VOID(check_release("this client", request.release, leading_.names.level()));
   if (request.level < leading_.names.level())
-    co_return Error{ErrorCode::Unavailable, "the filesystem has a higher level"};
+    co_return Error{ErrorCode::Unavailable, "the filesystem has a newer format version"};
   MENDFS_CO_TRY_VOID(co_await sessions_.open(request.call.session, std::move(request.client_name), request.follows,
                                              std::move(request.release)));
   MENDFS_CO_TRY(const std::optional<ClusterRecord> cluster, leading_.names.cluster());

@@ -88,16 +88,16 @@ class Judge {
     const bool has_no_source = std::ranges::any_of(health_.ranges, &Health::Copies::has_no_source);
     if (health_.unreadable_files > 0)
       add(Bad, "files", counted(health_.unreadable_files, "file", "files") + " cannot be read",
-          has_no_source ? "`mend damaged` lists them. Delete none yet: their blocks may come back, as said below."
-                        : "`mend damaged` lists them. Bring back the dataservers that are away, also those that were "
-                          "drained or replaced meanwhile. If none is, delete the files, and restore them from a "
-                          "backup.");
+          has_no_source
+              ? "`mend damaged` lists them. Delete none yet: their blocks may come back, as said below."
+              : "`mend damaged` lists them. Bring back the dataservers that are offline, including any that were "
+                "drained or replaced meanwhile. If none is offline, delete the files, and restore them from a backup.");
     if (health_.unreadable_in_trash > 0)
       add(Note, "files", counted(health_.unreadable_in_trash, "file", "files") + " in the trash cannot be read",
-          "`mend damaged --trash` lists them. Restoring them does not mend them.");
+          "`mend damaged --trash` lists them. Restoring them does not repair them.");
     if (const std::uint64_t held = health_.unreadable_in_held_snapshots; held > 0)
       add(Note, "files", counted(held, "file", "files") + " in held snapshots cannot be read",
-          "`mend damaged` lists them. They go with their snapshots, when the holds are over.");
+          "`mend damaged` lists them. They stay listed until the holds expire and their snapshots are deleted.");
     if (has_no_source)
       add(Bad, "copies", "No dataserver has a complete copy of some blocks",
           "Start the dataservers with the disks that they had. If those are gone, give the blocks up with `mend "
@@ -107,8 +107,9 @@ class Judge {
   /// These are notes: the fault is at another site, and may be its loss.
   void judge_mirrors() {
     if (health_.unreadable_snapshots > 0)
-      add(Note, "files", counted(health_.unreadable_snapshots, "snapshot", "snapshots") + " cannot be looked into",
-          "So a mirror may be late unseen. Look at the disk of the metaserver that leads.");
+      add(Note, "files", counted(health_.unreadable_snapshots, "snapshot", "snapshots") + " cannot be examined",
+          "Their metadata is unreadable, so a mirror may be late without a warning. Check the disk of the leading "
+          "metaserver.");
     for (const answers::MirrorStatus& one : health_.received) {
       if (one.is_late())
         add(Note, "files",
@@ -132,7 +133,8 @@ class Judge {
     if (!health_.read_only.empty()) add(Bad, "metaservers", "Nothing can be changed", health_.read_only + ".");
     if (health_.free_bytes && *health_.free_bytes < kMetaserverFullBelow)
       add(Bad, "metaservers", "The disk of the metaserver that leads is full",
-          "Changes of names get ENOSPC once its log is full. Make space on that disk.");
+          "Metadata operations, such as creating a file, fail with ENOSPC once its log is full. Free some space on "
+          "that disk.");
     const auto voters = std::ranges::count_if(health_.metaservers, &Health::Metaserver::votes);
     const auto present = std::ranges::count_if(health_.metaservers, [](const Health::Metaserver& member) {
       return member.votes && member.answers && !member.is_replaced;
@@ -148,7 +150,8 @@ class Judge {
             "Start it again. The others go on without it, " +
                 (spare > 0 ? fmt::format("and without {} more.", spare) : "but not without another one."));
       else if (!member.votes)
-        add(Busy, "metaservers", name + " is catching up", "It votes soon. There is nothing to do.");
+        add(Busy, "metaservers", name + " is catching up",
+            "It becomes a full member once it has all metadata. There is nothing to do.");
     }
   }
 
@@ -158,34 +161,37 @@ class Judge {
     if (count != 2 && (count != 1 || slots_on_.size() < 3)) return;
     const char* how = "Start one with --join on another host, and add it with `mend meta add HOST:PORT`.";
     if (health_.is_set_up_by_join)
-      how = "Type `mend join TOKEN DISKS` on hosts that have none, also if they have joined before.";
+      how = "Type `mend join TOKEN DISKS` on hosts that have no metaserver, even if they have joined before.";
     if (count == 1)
       add(Note, "metaservers", fmt::format("{} hosts have only one metaserver", slots_on_.size()),
-          fmt::format("Everything stops while {} is away. Of three metaservers, any one may fail. {}",
+          fmt::format("Everything stops while {} is offline. Of three metaservers, any one may fail. {}",
                       health_.metaservers.front().address, how));
     else
       add(Note, "metaservers", "There are only two metaservers",
-          fmt::format("Everything stops while either is away. Of three metaservers, any one may fail. {}", how));
+          fmt::format("Everything stops while either is offline. Of three metaservers, any one may fail. {}", how));
   }
 
   void judge_undone_copy() {
     if (!health_.undone_copy) return;
-    add(health_.is_undone_by_restore ? Note : Warn, kAboutRescue, "A rescue copy has changes that this metadata lacks",
+    add(health_.is_undone_by_restore ? Note : Warn, kAboutRescue,
+        "A metadata backup has changes that the current metadata lacks",
         fmt::format(
-            "{} If you miss names, see \"Restore from the dataservers\" in backup.md, and add `--copy {:016x}`.",
+            "{} If files are missing, see \"Restore from the dataservers\" in backup.md, and add `--copy {:016x}`.",
             health_.is_undone_by_restore
-                ? "A restore has undone them. They may be no more than a new leader. The copy goes with the way back."
-                : "An old directory was put back, and the copy stays for 7 days from then. "
-                  "To give it up sooner, make a checkpoint, restore that, and accept the restore.",
+                ? "A restore has undone these changes, which may be nothing but the election of a leader. The backup "
+                  "is deleted when the restore's undo window closes."
+                : "The metaserver was started from an older directory, and the newer backup is kept for 7 days from "
+                  "then. To delete it sooner, create a checkpoint, restore it, and accept the restore.",
             *health_.undone_copy));
   }
 
   void judge_rescue() {
     const std::optional<answers::RescueStatus>& rescue = health_.rescue;
     if (!rescue || rescue->behind_seconds < kRescueBehindSecondsMax || !health_.read_only.empty()) return;
-    add(Warn, kAboutRescue, "No dataserver has a current copy of the metadata",
-        fmt::format("That has been so for {}{}. If all metaservers lose their disks now, names are lost. It is tried "
-                    "again by itself. Until then, keep a copy elsewhere: `mend checkpoint export FILE`.",
+    add(Warn, kAboutRescue, "No dataserver has a current metadata backup",
+        fmt::format("This has lasted for {}{}. If all metaservers lose their disks now, files lose their names and "
+                    "folders. The backup is retried automatically. Until it succeeds, keep a copy elsewhere: `mend "
+                    "checkpoint export FILE`.",
                     rough_time(rescue->behind_seconds), rescue->trouble ? " (" + *rescue->trouble + ")" : ""));
   }
 
@@ -242,6 +248,20 @@ class Judge {
     return health_.is_set_up_by_join ? " If the host was installed anew, type `mend join TOKEN DISKS` there." : "";
   }
 
+  /// In an installed cluster, nobody starts a dataserver by hand: it would have no service, and be gone after a reboot.
+  std::string how_to_bring_back(const Health::Dataserver& server, bool has_only_copies, bool is_whole_host) const {
+    const std::string start = "Start it again at " + where_is(server);
+    if (has_only_copies) return start + ", with its disk.";
+    if (!health_.is_set_up_by_join) return start + ", or give its place to a new one with `mend server replace`.";
+    return fmt::format(
+        "{}{}. If its disk is dead, mount an empty one in the same place, give it to the user mendfs, and restart the "
+        "service.",
+        start, is_whole_host ? ", " + how_to_give_up(server) : "");
+  }
+
+  /// Continues a sentence that begins with "Add" or "add".
+  const char* more_space() const { return health_.is_set_up_by_join ? "a disk with `mend join`" : "a dataserver"; }
+
   void judge_absence(const Health::Dataserver& server) {
     const std::vector<Slot> absent = absent_with(server);
     if (server.slot != absent.front()) return;
@@ -257,8 +277,7 @@ class Judge {
     if (std::ranges::any_of(health_.dataservers, [this](const Health::Dataserver& one) { return is_full(one); }))
       meanwhile = "Files stay readable without it.";
     if (writes_wait) meanwhile = "Files stay readable. Writes to its blocks wait until then.";
-    if (reads_wait)
-      meanwhile = "Until then, some files cannot be read: no other server that is there has their blocks.";
+    if (reads_wait) meanwhile = "Until then, some files cannot be read: no running dataserver has their blocks.";
     const Finding::Level level = reads_wait || writes_wait ? Bad : Warn;
     const bool is_whole_host = slots_on_.size() > 1 && !server.host.empty() && slots_on_.at(server.host) == absent &&
                                !has_live_metaserver(server);
@@ -284,12 +303,8 @@ class Judge {
                       server.address, meanwhile));
     else
       add(level, "dataservers", fmt::format("Dataserver {} does not answer", server.slot),
-          fmt::format("Start it again at {}, {}. {} If it runs, look at its disk and its network.", where_is(server),
-                      reads_wait ? "with its disk"
-                      : is_whole_host && health_.is_set_up_by_join
-                          ? how_to_give_up(server)
-                          : "or give its place to a new one with `mend server replace`",
-                      meanwhile));
+          fmt::format("{} {} If it runs, look at its disk and its network.",
+                      how_to_bring_back(server, reads_wait, is_whole_host), meanwhile));
   }
 
   void judge_presence(const Health::Dataserver& server) {
@@ -297,11 +312,11 @@ class Judge {
     if (!server.answers)
       judge_absence(server);
     else if (server.is_filling)
-      add(Busy, "dataservers", name + " is being filled",
+      add(Busy, "dataservers", name + " is rebuilding",
           server.blocks_left > 0 ? counted(server.blocks_left, "block", "blocks") + " to go."
                                  : "Its blocks are being counted.");
     else if (server.is_leaving)
-      add(Busy, "dataservers", name + " is being emptied", "It leaves when the others have its blocks.");
+      add(Busy, "dataservers", name + " is draining", "It leaves the cluster once the others have its blocks.");
     else if (!server.takes_writes)
       add(Busy, "dataservers", name + " takes no writes yet", "It has just started.");
   }
@@ -350,7 +365,7 @@ class Judge {
         "other disks.",
         server.address, server.slot);
     if (server.rest_seconds)
-      advice = fmt::format("Writes go on without it where they may, and it is tried again in {}. {}",
+      advice = fmt::format("Writes skip it where the write minimum allows, and it is tried again in {}. {}",
                            rough_time(*server.rest_seconds), advice);
     if (disk.oldest_ms >= protocol::SlowDisk::kHangsMs)
       add(Warn, "dataservers", name + " hangs",
@@ -364,12 +379,14 @@ class Judge {
 
   std::string how_to_make_room() const {
     if (health_.restore_hours_left)
-      return "Add a dataserver. What is older than the last restore is freed only after `mend checkpoint accept`.";
-    if (health_.held_by_snapshots < (1u << 20)) return "Delete files, or add a dataserver.";
+      return fmt::format(
+          "Add {}. Data from before the last metadata restore is freed only after `mend checkpoint accept`.",
+          more_space());
+    if (health_.held_by_snapshots < (1u << 20)) return fmt::format("Delete files, or add {}.", more_space());
     return fmt::format(
-        "Delete files, or add a dataserver. Snapshots hold about {} MiB: `mend snapshot list /` says what the deletion "
-        "of each frees.",
-        health_.held_by_snapshots >> 20);
+        "Delete files, or add {}. Snapshots hold about {} MiB: `mend snapshot list /` says what the deletion of each "
+        "frees.",
+        more_space(), health_.held_by_snapshots >> 20);
   }
 
   void judge_writes(const Health::Dataserver& server) {
@@ -394,9 +411,9 @@ class Judge {
     const bool is_short = std::ranges::any_of(health_.dataservers, [](const Health::Dataserver& server) {
       return server.answers && server.free_bytes < server.total_bytes / 5;
     });
-    add(Note, "files", "The way back from a restore is open",
-        fmt::format("For {} more, nothing is freed that was stored before the restore. {}If it was the right one, "
-                    "`mend checkpoint accept` ends that.",
+    add(Note, "files", "A metadata restore can still be undone",
+        fmt::format("For {} more, no data from before the restore is freed. {}If the restore was right, `mend "
+                    "checkpoint accept` closes this undo window now.",
                     hours > 48 ? counted((hours + 12) / 24, "day", "days") : counted(hours, "hour", "hours"),
                     is_short ? "A disk runs short, and deleting older files does not help. " : ""));
   }
@@ -405,18 +422,18 @@ class Judge {
     if (health_.space_missing == 0) return;
     add(Warn, "dataservers", "A drain has run out of space",
         fmt::format("The other disks have filled since it began, and {} MiB are missing. {} `mend server drain NUMBER "
-                    "--stop` ends the drain.",
+                    "--stop` cancels the drain.",
                     health_.space_missing >> 20, how_to_make_room()));
   }
 
   void judge_trash() {
     if (!health_.is_trash_short) return;
-    add(Note, "files", "The trash reaches back less far than was set",
+    add(Note, "files", "Files are purged from the trash early",
         health_.crowded ? fmt::format("Dataserver {} is almost out of space, so all but small files are purged early, "
-                                      "some within seconds. Delete files, or add a dataserver.",
+                                      "some within seconds. Delete files, or add a disk.",
                                       *health_.crowded)
-                        : "It had too little room, so files have left it early: `mend events` says when. Add a "
-                          "dataserver, or set a shorter time.");
+                        : "Space was short, so deleted files were purged before their retention time was over: `mend "
+                          "events` says when. Add a disk, or set a shorter retention.");
   }
 
   /// A job may wait for a file that somebody keeps open, so this is a note. A fault behind it has its own finding.
@@ -424,7 +441,7 @@ class Judge {
     for (const answers::JobStatus& job : health_.jobs)
       if (job.waited_seconds >= kJobWaitShownSeconds)
         add(Note, "files", fmt::format("The job `{}` has waited for {}", job.name, rough_time(job.waited_seconds)),
-            fmt::format("The reason: {}. It is tried again by itself.", job.waits_for));
+            fmt::format("The reason: {}. It is retried automatically.", job.waits_for));
   }
 
   void judge_copies() {
@@ -432,7 +449,8 @@ class Judge {
     if (std::ranges::none_of(health_.ranges, is_short)) return;
     const bool is_under_way = std::ranges::any_of(health_.dataservers, &Health::Dataserver::is_filling);
     const auto rests = [](const Health::Dataserver& server) { return server.answers && server.rest_seconds; };
-    std::string advice = "Other dataservers make them, if there are enough of them with space.";
+    std::string advice =
+        "The missing copies are rebuilt automatically, provided that enough dataservers have space for them.";
     if (std::ranges::any_of(health_.dataservers, rests))
       advice = "The slow disk catches up when it is tried again.";
     else if (health_.repair_lacks_room)
@@ -440,8 +458,7 @@ class Judge {
     else if (health_.is_repair_at_limit)
       advice =
           "The repair waits: more copies on hosts that already have one would not protect against the loss of a host, "
-          "so they stop at 80 % of a disk and leave the rest for writes. Bring back what is offline, or add a "
-          "dataserver.";
+          "so they stop at 80 % of a disk and leave the rest for writes. Bring back what is offline, or add a disk.";
     add(is_under_way ? Busy : Warn, "copies", "Some blocks have fewer copies than they should", std::move(advice));
   }
 

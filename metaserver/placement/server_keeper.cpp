@@ -187,22 +187,21 @@ Task<Result<void>> ServerKeeper::limit_copies(std::uint32_t server_count) {
       }
       const Result<std::string> path = S_ISDIR(found.mode) ? leading_.names.path_of(found.inode) : Error{};
       const std::string what = path.ok() ? fmt::format("the folder {}/", *path) : fmt::format("inode {}", found.inode);
-      co_return refused(fmt::format(
-          "{} needs {} dataserver{} for its copies, and {} would be left. Add one first (mend server add HOST:PORT), "
-          "or keep fewer "
-          "copies (mend set --copies N FOLDER) and wait until the files are migrated",
-          what, copies, copies == 1 ? "" : "s", server_count));
+      co_return refused(
+          fmt::format("{} needs {} dataserver{} for its copies, and {} would be left. Add one first (mend join, or for "
+                      "servers started by hand mend server add HOST:PORT), or keep fewer copies (mend set --copies N "
+                      "FOLDER) and wait until the files are migrated",
+                      what, copies, copies == 1 ? "" : "s", server_count));
     }
     after = inodes.last;
     co_await turn_for_long(leading_.loop);
   }
   if (copies_in_trash > 0)
-    co_return refused(fmt::format(
-        "deleted files or snapshots need {} dataserver{} for their copies, and {} would be left. Add one first (mend "
-        "server add "
-        "HOST:PORT), or drop them for good (mend trash empty /, and the snapshots of mend snapshot list /) and try "
-        "again in a minute",
-        copies_in_trash, copies_in_trash == 1 ? "" : "s", server_count));
+    co_return refused(
+        fmt::format("deleted files or snapshots need {} dataserver{} for their copies, and {} would be left. Add one "
+                    "first (mend join, or for servers started by hand mend server add HOST:PORT), or drop them for "
+                    "good (mend trash empty /, and the snapshots of mend snapshot list /) and try again in a minute",
+                    copies_in_trash, copies_in_trash == 1 ? "" : "s", server_count));
   Command::Body body = LimitCopies{server_count};
   co_return co_await log(std::move(body));
 }
@@ -245,7 +244,7 @@ Result<void> ServerKeeper::check_space(const SetManyLeaving& command) {
     return {};
   return refused(
       fmt::format("{}the disks of the others are too full, and {} of space is missing. Delete files, or add a "
-                  "dataserver first: mend server add HOST:PORT",
+                  "dataserver first: mend join, or for servers started by hand mend server add HOST:PORT",
                   advice_on_unheard(ring, watch), space_in_words(*missing)));
 }
 

@@ -184,7 +184,7 @@ std::string RescueCopier::why_to_stay(Slot slot) const {
   const auto found = senders_.find(slot);
   if (found == senders_.end() || !found->second.was_listed()) {
     const bool is_silent = !answers(slot) && begun_ && leading_.loop.now() >= *begun_ + kFirstAnswerAwaited;
-    return is_silent ? "" : "it has not said which rescue copies it has";
+    return is_silent ? "" : "it has not said which metadata backups it has";
   }
   const auto one_that_stays = [&](const auto& fits) {
     return std::ranges::any_of(senders_, [&](const auto& one) {
@@ -199,15 +199,15 @@ std::string RescueCopier::why_to_stay(Slot slot) const {
     };
     if (copy.end.epoch < given_up_below(found->second.copies()) || one_that_stays(has_as_much)) continue;
     if (gate_.is_closed())
-      return "it has the last rescue copy from before a restore, which stays for 7 days or until `mend checkpoint "
+      return "it has the last metadata backup from before a restore, which stays for 7 days or until `mend checkpoint "
              "accept`";
-    return "it has the last rescue copy from before an old directory was put back, which stays for 7 days. To give it "
-           "up sooner, see \"Restore from the dataservers\" in backup.md";
+    return "it has the last metadata backup from before the metaserver was started from an older directory, which "
+           "stays for 7 days. To give it up sooner, see \"Restore from the dataservers\" in backup.md";
   }
   // Under a new leader, no copy is current until it has caught up.
   const bool catches_up = answers(slot) && found->second.is_usable() && found->second.live();
   if ((is_current(slot) || catches_up) && !does_current_copy_stay(slot))
-    return "it has the only current rescue copy, and no other disk has taken one";
+    return "it has the only current metadata backup, and no other disk has taken one";
   if (answers(slot) && !found->second.copies().empty() && !does_current_copy_stay(slot))
     return "its automatic metadata backup holds the users' secret keys, and is deleted only when another disk has a "
            "current one";

@@ -18,7 +18,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $value }} files cannot be read"
-          description: "`mend damaged` lists them. Bring back the servers that are away, or restore from a backup."
+          description: "`mend damaged` lists them. Bring back the servers that are offline, or restore from a backup."
 
       - alert: MendfsMetaserverDown
         expr: up{job="mendfs", part="metaserver"} == 0
@@ -26,7 +26,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: The metaserver {{ $labels.instance }} does not answer
-          description: Start it again. Without it, or without most of a group, names cannot be looked up.
+          description: Start it again. The filesystem is unavailable without its only metaserver, or without the majority of a metaserver group.
 
       - alert: MendfsScrapeFails
         expr: up{job="mendfs", part!="metaserver"} == 0
@@ -41,8 +41,8 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: Dataserver {{ $labels.slot }} ({{ $labels.address }}) is away
-          description: Its blocks have one copy less, and writes to them may wait. Start it again, with a new disk if the old one is dead.
+          summary: Dataserver {{ $labels.slot }} ({{ $labels.address }}) is offline
+          description: Its blocks have one copy less, and writes to them may wait. Restart its service. If the disk is dead, mount a new one in its place first.
 
       - alert: MendfsCopiesShareHost
         expr: max without (instance) (last_over_time(mendfs_metaserver_ranges_sharing_a_host[2m])) > 0
@@ -57,14 +57,14 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: The dataserver {{ $labels.instance }} has damaged blocks without another good copy
-          description: "`mend events` names the files. Bring back the servers that are away, or restore from a backup."
+          description: "`mend events` names the files. Bring back the servers that are offline, or restore from a backup."
 
       - alert: MendfsManyBlocksDamaged
         expr: increase(mendfs_dataserver_corrupt_blocks_detected_total[1h]) > 100
         labels: { severity: warning }
         annotations:
           summary: The dataserver {{ $labels.instance }} finds many damaged blocks
-          description: They are mended, but the disk may be dying. Look at its SMART values.
+          description: They are repaired, but the disk may be dying. Look at its SMART values.
 
       - alert: MendfsWritesWait
         expr: mendfs_dataserver_blocked_ops > 0
@@ -91,14 +91,14 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: The trash reaches back less far than was set
+          summary: Files are purged from the trash early
           description: Deleted files were purged early because their space was needed. Delete files, or add a dataserver.
 
       - alert: MendfsNoRescueCopy
         expr: mendfs_metaserver_rescue_behind_seconds >= 600
         labels: { severity: warning }
         annotations:
-          summary: No dataserver has a current copy of the metadata
+          summary: No dataserver has a current metadata backup
           description: "`mend status` says why."
 
       - alert: MendfsMirrorLate
@@ -134,8 +134,8 @@ groups:
         expr: mendfs_dataserver_scrub_age_seconds > mendfs_dataserver_scrub_every_seconds + 604800
         labels: { severity: warning }
         annotations:
-          summary: The dataserver {{ $labels.instance }} is over a week late with checking all of its blocks
-          description: "Start a check on the dashboard's page Servers, or call scrub.start."
+          summary: The dataserver {{ $labels.instance }} is over a week late with its scrub
+          description: "Start one with `mend scrub`."
 
       - alert: MendfsClocksDiffer
         expr: abs(mendfs_gateway_clock_offset_seconds) > 0.05
@@ -143,7 +143,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: The clock of the dataserver {{ $labels.address }} differs from the metaserver's
-          description: Have NTP set the clocks of all machines.
+          description: Synchronise the clocks of all machines with NTP.
 
       - alert: MendfsMountCutOff
         expr: mendfs_mount_server_up == 0

@@ -32,7 +32,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning }
             exp_annotations:
-              summary: The trash reaches back less far than was set
+              summary: Files are purged from the trash early
               description: Deleted files were purged early because their space was needed. Delete files, or add a dataserver.
       - eval_time: 30m
         alertname: MendfsCopiesShareHost
@@ -60,7 +60,7 @@ tests:
           - exp_labels: { severity: critical }
             exp_annotations:
               summary: 7 files cannot be read
-              description: "`mend damaged` lists them. Bring back the servers that are away, or restore from a backup."
+              description: "`mend damaged` lists them. Bring back the servers that are offline, or restore from a backup."
       - eval_time: 6m
         alertname: MendfsFilesUnreadable
       - eval_time: 3m
@@ -86,15 +86,15 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, slot: "1", address: "127.0.0.1:3333", job: mendfs }
             exp_annotations:
-              summary: Dataserver 1 (127.0.0.1:3333) is away
-              description: Its blocks have one copy less, and writes to them may wait. Start it again, with a new disk if the old one is dead.
+              summary: Dataserver 1 (127.0.0.1:3333) is offline
+              description: Its blocks have one copy less, and writes to them may wait. Restart its service. If the disk is dead, mount a new one in its place first.
       - eval_time: 5m
         alertname: MendfsBlocksNotMended
         exp_alerts:
           - exp_labels: { severity: critical, instance: "127.0.0.1:2222" }
             exp_annotations:
               summary: The dataserver 127.0.0.1:2222 has damaged blocks without another good copy
-              description: "`mend events` names the files. Bring back the servers that are away, or restore from a backup."
+              description: "`mend events` names the files. Bring back the servers that are offline, or restore from a backup."
       - eval_time: 5m
         alertname: MendfsWritesWait
 
@@ -115,8 +115,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, instance: "d0:2222" }
             exp_annotations:
-              summary: The dataserver d0:2222 is over a week late with checking all of its blocks
-              description: "Start a check on the dashboard's page Servers, or call scrub.start."
+              summary: The dataserver d0:2222 is over a week late with its scrub
+              description: "Start one with `mend scrub`."
 
   - interval: 1m
     input_series:
@@ -171,7 +171,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning }
             exp_annotations:
-              summary: No dataserver has a current copy of the metadata
+              summary: No dataserver has a current metadata backup
               description: "`mend status` says why."
 
   # One Prometheus watches two filesystems, and only the lab's takes no changes.

@@ -158,7 +158,7 @@ TEST_CASE("writes go on without a slow disk, and it catches up", "[hard_disks]")
     const answers::ClusterStatus status = health();
     CHECK(status.slots.at(1).state == "up");
     CHECK(status.verdict->headline == "The disk of dataserver 1 (/disk1) is slow");
-    CHECK_THAT(status.verdict->findings.at(0).advice, Catch::StartsWith("Writes go on without it"));
+    CHECK_THAT(status.verdict->findings.at(0).advice, Catch::StartsWith("Writes skip it"));
     CHECK(!cluster.store(1)->list_files(0, 1)->empty());
     if (GENERATE(false, true)) {
       cluster.data(2).kill();

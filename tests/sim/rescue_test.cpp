@@ -561,7 +561,7 @@ TEST_CASE_METHOD(Lab, "the rescue copy from before a wrong restore stays, and is
     human.drain({0, 1, 2});
     world.run_for(50s);
     CHECK(has_all(good));
-    CHECK_THAT(all_advice(), Contains("the last rescue copy from before a restore"));
+    CHECK_THAT(all_advice(), Contains("the last metadata backup from before a restore"));
     REQUIRE(ask("checkpoint.accept").ok());
     CHECK(world.run_until([&] { return !human.is_busy(); }, kSettlesWithin));
   }
@@ -592,7 +592,7 @@ TEST_CASE_METHOD(Lab, "neither a blank nor an old metaserver replaces a rescue c
   cluster.start(cluster.meta());
   world.run_for(1min);
   REQUIRE(status().read_only.empty() != is_noticed);
-  if (!is_noticed) CHECK_THAT(status().verdict->headline, Contains("changes that this metadata lacks"));
+  if (!is_noticed) CHECK_THAT(status().verdict->headline, Contains("changes that the current metadata lacks"));
   CHECK(has_all(good));
   world.run_for(2min);
   CHECK(has_all(good) == is_noticed);
@@ -636,7 +636,7 @@ struct Undone : Lab {
 };
 
 TEST_CASE_METHOD(Undone, "the copy from before an old directory is given up as status says", "[rescue]") {
-  CHECK_THAT(all_advice(), Contains("cannot leave yet") && Contains("make a checkpoint, restore that, and accept") &&
+  CHECK_THAT(all_advice(), Contains("cannot leave yet") && Contains("create a checkpoint, restore it, and accept") &&
                                !Contains("mend checkpoint accept"));
   restore_present();
   CHECK(drain_ends_by_accepting());
@@ -649,7 +649,7 @@ TEST_CASE_METHOD(Undone, "a drain waits for an undone rescue copy while its data
   restore_present();
   for (Slot slot = 0; slot < 3; ++slot) cluster.data(slot).kill();
   world.run_for(1min);
-  CHECK_THAT(all_advice(), Contains("the last rescue copy from before a restore"));
+  CHECK_THAT(all_advice(), Contains("the last metadata backup from before a restore"));
   SECTION("it comes back") {
     cluster.start_all();
     world.run_for(10s);
@@ -870,7 +870,7 @@ TEST_CASE_METHOD(Lab, "a drain waits while it would take the only current rescue
   Operator human(cluster);
   human.drain(0);
   world.run_for(1min);
-  CHECK_THAT(all_advice(), Contains("the only current rescue copy"));
+  CHECK_THAT(all_advice(), Contains("the only current metadata backup"));
   const auto has_left = [&] { return cluster.store(1)->superblock().addresses[0].empty(); };
   SECTION("another one takes a copy") {
     cluster.data(0).disk().set_latency(200ms, 200ms);
@@ -901,7 +901,7 @@ TEST_CASE_METHOD(Lab, "a drain does not count on a rescue copy on the disk of th
   human.drain(0);
   world.run_for(1min);
   CHECK(files_on(0, ".export").size() == (has_safe_disk ? 1 : 0));
-  if (has_safe_disk) CHECK_THAT(all_advice(), Contains("the only current rescue copy"));
+  if (has_safe_disk) CHECK_THAT(all_advice(), Contains("the only current metadata backup"));
 }
 
 TEST_CASE_METHOD(Lab, "a rescue up to a time reads one copy, also if its dataserver restarts", "[rescue]") {

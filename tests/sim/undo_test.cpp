@@ -294,7 +294,7 @@ TEST_CASE("on a crowded disk small files stay until they are many, and the statu
     std::string found;
     for (const rpc::Struct& one :
          rpc::structs(*status.get<rpc::Struct>()->at("verdict").get<rpc::Struct>(), "findings"))
-      if (rpc::text(one, "title") == "The trash reaches back less far than was set") found = rpc::text(one, "advice");
+      if (rpc::text(one, "title") == "Files are purged from the trash early") found = rpc::text(one, "advice");
     return found;
   };
   lab.keep_for(50s);
@@ -316,7 +316,7 @@ TEST_CASE("on a crowded disk small files stay until they are many, and the statu
   CHECK(lab.trash().contains("/15"));
   lab.remove("/lab");
   lab.world.run_for(20s);
-  CHECK_THAT(advice(), Catch::Contains("files have left it early"));
+  CHECK_THAT(advice(), Catch::Contains("deleted files were purged"));
   lab.world.run_for(30s);
   CHECK(advice().empty());
 }

@@ -306,7 +306,7 @@ class Space(WithTrash):
     def test_set_and_status_tell_of_a_trash_without_space(self):
         self.start("--max-size", "64M")
         self.assertNotIn("trash_warning", self.told("set", "--trash", "7d", self.mnt))
-        self.assertNotIn("reaches back less far", self.said("status"))
+        self.assertNotIn("purged from the trash early", self.said("status"))
         for number in range(20):
             write_synced(self.mnt / f"small{number}", os.urandom(4096))
         write_synced(self.mnt / "large", os.urandom(shutil.disk_usage(self.mnt).total * 84 // 100))
@@ -315,7 +315,7 @@ class Space(WithTrash):
             while min(int(server.rpc.node.status()["free_bytes"]) for server in self.system.dataservers) > 2.5 * MIB:
                 file.write(os.urandom(MIB // 4))
                 os.fsync(file.fileno())
-        eventually(lambda: "The trash reaches back less far" in self.mend("status").stdout, "the status tells")
+        eventually(lambda: "Files are purged from the trash early" in self.mend("status").stdout, "the status tells")
         self.assertIn("is almost out of space", self.said("set", "--trash", "7d", self.mnt))
         for number in range(20):
             (self.mnt / f"small{number}").unlink()

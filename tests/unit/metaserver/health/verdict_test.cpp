@@ -118,12 +118,16 @@ TEST_CASE_METHOD(WellCluster, "a host whose metaserver answers is not given up f
   health.metaservers.back().address = "b:1111";
   health.is_set_up_by_join = true;
   lose(3);
-  CHECK_THAT(worst().advice, Contains("mend server replace") && !Contains("host remove"));
+  CHECK_THAT(worst().advice,
+             Contains("restart the service") && !Contains("server replace") && !Contains("host remove"));
+  server(1).free_bytes = 0;
+  CHECK(std::ranges::any_of(judge(health).findings,
+                            [](const Finding& one) { return one.advice.ends_with("add a disk with `mend join`."); }));
 }
 
 TEST_CASE_METHOD(WellCluster, "a snapshot that cannot be read is not taken for no mirror", "[verdict]") {
   health.unreadable_snapshots = 1;
-  CHECK_THAT(judge(health).findings.at(0).advice, Contains("a mirror may be late unseen"));
+  CHECK_THAT(judge(health).findings.at(0).advice, Contains("a mirror may be late without a warning"));
 }
 
 TEST_CASE_METHOD(WellCluster, "too few metaservers for three hosts are a note", "[verdict]") {
@@ -140,12 +144,12 @@ TEST_CASE_METHOD(WellCluster, "an old rescue copy is a warning that holds up no 
   health.rescue.emplace().behind_seconds = 599;
   CHECK(judge(health).findings.empty());
   health.rescue->behind_seconds = 600;
-  CHECK(worst().title == "No dataserver has a current copy of the metadata");
+  CHECK(worst().title == "No dataserver has a current metadata backup");
   answers::Verdict told;
   told.findings.push_back({"warn", worst().about, worst().title, ""});
   CHECK(why_not_to_restart(told).empty());
-  told.findings.push_back({"busy", "dataservers", "Dataserver 1 is being filled", ""});
-  CHECK(why_not_to_restart(told) == "Dataserver 1 is being filled");
+  told.findings.push_back({"busy", "dataservers", "Dataserver 1 is rebuilding", ""});
+  CHECK(why_not_to_restart(told) == "Dataserver 1 is rebuilding");
 }
 
 TEST_CASE_METHOD(WellCluster, "files that cannot be read come before all else", "[verdict]") {
@@ -211,7 +215,7 @@ TEST_CASE_METHOD(WellCluster, "copies that lack are not well, although all serve
   health.ranges[0].complete = 1;
   CHECK(worst().title == "Some blocks have fewer copies than they should");
   server(1).is_filling = true;
-  CHECK(worst().title == "Dataserver 1 is being filled");
+  CHECK(worst().title == "Dataserver 1 is rebuilding");
   health.ranges[0].has_no_source = true;
   CHECK_THAT(worst().advice, Contains("mend declare-lost"));
 }
