@@ -1,5 +1,6 @@
 #include "metaserver/health/verdict.h"
 
+#include <algorithm>
 #include <catch2/catch.hpp>
 
 namespace mendfs::metaserver {
