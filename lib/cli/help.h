@@ -1,4 +1,4 @@
-// What --help prints. scripts/reference makes the command reference and the manual pages from it.
+// What --help prints. scripts/reference and debian/manual-pages depend on its layout.
 //
 // The first sentence of a command's description is its summary, which the list of commands shows. Text is wrapped when
 // it is printed. A line that begins with a space is printed as it is.

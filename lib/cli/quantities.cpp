@@ -143,7 +143,7 @@ Result<std::uint64_t> parse_count(std::string_view text) {
 }
 
 Result<std::chrono::nanoseconds> parse_duration(std::string_view text, std::chrono::seconds bare_unit) {
-  const Error wrong = refusal_of(text, "is not a duration: write it like 90min, 24h, 30 days or 1y");
+  Error wrong = refusal_of(text, "is not a duration: write it like 90min, 24h, 30 days or 1y");
   std::string_view rest = trimmed(text);
   double seconds = 0;
   for (bool is_first = true; is_first || !rest.empty(); is_first = false) {

@@ -76,11 +76,11 @@ class Help(unittest.TestCase):
 
     def test_each_command_has_a_manual_page(self):
         with tempfile.TemporaryDirectory() as folder:
-            subprocess.run([SCRIPT, "--bin", BIN, "--man", folder], check=True)
+            subprocess.run([SCRIPT.parents[1] / "debian/manual-pages", BIN, folder], check=True)
             pages = {file.name: file.read_text() for file in pathlib.Path(folder).iterdir()}
         self.assertEqual(set(pages), {"-".join(one.words) + ".1" for one in self.helps})
-        for part in (".SH NAME\nmend-trash-restore \\- Undo", "\\fB\\&\\-\\-to FOLDER\\fR", '.SH "EXAMPLES"'):
-            self.assertIn(part, pages["mend-trash-restore.1"])
+        for part in (".SH NAME\nmend-trash-restore - Undo", "\\fB--to\\fR FOLDER", ".SH EXAMPLES"):
+            self.assertIn(part, pages["mend-trash-restore.1"].replace("\\-", "-"))
 
 
 if __name__ == "__main__":
