@@ -69,7 +69,7 @@ std::optional<int> parse_options(int argc, const char* const* argv, Options& opt
   cli::add_plain(line.app(), options.plain);
   line.app().add_flag("--no-surfstore", options.hides_surfstore,
                       "Do not serve surfstore.* on the unauthenticated port (--plain)");
-  cli::add_lab(line.app(), "surfstore.crash", options.has_lab);
+  cli::add_lab(line.app(), "surfstore.crash, and all of surfstore.* on the unauthenticated port", options.has_lab);
   line.app().add_option("--dir", options.directory,
                         "The directory for the metadata, which is created if it is missing (default: ./metastore)");
   line.app().add_flag("--join", options.joins,
