@@ -184,11 +184,13 @@ Task<Result<std::vector<Report>>> run_role(Loop& loop, client::Filesystem& files
 Task<Result<Report>> send_named(Folder& folder, Wire& wire, Wishes wishes, std::string snapshot, std::string since) {
   Sending sending;
   MENDFS_CO_TRY(Snapshot named, co_await folder.snapshot(std::move(snapshot)));
-  if (named.is_partial)
+  MENDFS_CO_TRY(const std::optional<PartlyReceived> below, co_await find_partly_received_below(folder, named.top));
+  const std::string subject = below ? "its subfolder " + below->path : "the folder";
+  if (named.is_partial || below)
     co_return Error{ErrorCode::Refused,
-                    fmt::format("{}: {} was taken when the folder had only partly received a snapshot, so it mixes old "
+                    fmt::format("{}: {} was taken when {} had only partly received a snapshot, so it mixes old "
                                 "and new files. Send another snapshot",
-                                folder.path(), named.name)};
+                                folder.path(), named.name, subject)};
   MENDFS_CO_TRY(sending.snapshot, co_await trace_to_first_site(folder, std::move(named)));
   if (!since.empty()) {
     MENDFS_CO_TRY(Snapshot base, co_await folder.snapshot(std::move(since)));

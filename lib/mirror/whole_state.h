@@ -2,6 +2,7 @@
 // passing on a partly received state, or from presenting old data as new. Loop thread only.
 #pragma once
 
+#include <optional>
 #include <set>
 #include <string>
 
@@ -9,8 +10,17 @@
 
 namespace mendfs::mirror {
 
-/// Works like Folder::take_new(), at a moment when neither the folder nor a folder above it is partly received. Waits
-/// up to `patience` for a receiver that is at work, and fails with Refused if there is none to wait for.
+struct PartlyReceived {
+  std::string path;  // from the top
+  InodeNumber inode = 0;
+};
+/// Searches below `top`, which is the folder or one of its snapshots. Only subfolders that have snapshots are examined,
+/// so a target is not found before its first snapshot has arrived.
+Task<Result<std::optional<PartlyReceived>>> find_partly_received_below(Folder& folder, InodeNumber top);
+
+/// Works like Folder::take_new(), at a moment when neither the folder nor a folder above or below it is partly
+/// received. Waits up to `patience` for a receiver that is at work, and fails with Refused if there is none to wait
+/// for.
 Task<Result<Snapshot>> take_whole(Folder& folder, std::string prefix, std::string suffix, std::set<std::string> avoided,
                                   Duration patience);
 

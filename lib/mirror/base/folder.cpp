@@ -37,6 +37,11 @@ bool has_progress_note(const SeenFile& folder) {
   return std::ranges::count(folder.xattrs, kProgressName, &protocol::Xattr::name) > 0;
 }
 
+bool is_partly_received(const SeenFile& folder) {
+  return has_progress_note(folder) &&
+         std::ranges::count(folder.xattrs, protocol::kArrivalName, &protocol::Xattr::name) == 0;
+}
+
 FileState state_of(const SeenFile& file) {
   const protocol::Attributes& shown = file.attributes;
   FileState state{shown.mode & protocol::kStatBits,     shown.uid,   shown.gid,           shown.rdev,
@@ -174,7 +179,7 @@ Task<Result<Snapshot>> Folder::look_into(SnapshotInfo info) {
                     info.time,         top->attributes.inode,
                     info.is_inherited, std::nullopt};
   if (!info.is_inherited) snapshot.arrival = protocol::find_arrival(info.name, top->xattrs);
-  snapshot.is_partial = !snapshot.arrival && has_progress_note(*top);
+  snapshot.is_partial = is_partly_received(*top);
   if (snapshot.arrival) {
     snapshot.key = snapshot.arrival->key;
     snapshot.time = snapshot.arrival->time;

@@ -21,6 +21,9 @@ using MaybeFile = std::optional<SeenFile>;
 /// A folder has this extended attribute while it is partly received (receive/progress_note.h).
 constexpr std::string_view kProgressName = "trusted.mendfs.receiving";
 bool has_progress_note(const SeenFile& folder);
+/// The top of a received snapshot has a progress note too, and `cp -a` copies it to live folders. Such a folder also
+/// has the arrival note, which a receiver removes before its first edit and sets only after it has checked the result.
+bool is_partly_received(const SeenFile& folder);
 
 FileState state_of(const SeenFile& file);
 /// True only if both are states of one inode, whose bytes nobody has changed in between.

@@ -636,6 +636,39 @@ TEST_CASE_METHOD(Chain, "a chain of mirrors passes on no half-received state", "
   check_equal(text_of("/third"), text_of("/copy/.snap/" + whole));
 }
 
+TEST_CASE_METHOD(Sites, "a folder that was restored with the notes of a received snapshot is mirrored", "[cases]") {
+  file("/lab/a", "source");
+  const std::string received = mirrored().snapshot;
+  const InodeNumber top = done(find_path(*files, "/copy/.snap/" + received)).inode;
+  mirror::Folder lab = done(mirror::Folder::open(machine.loop(), *files, "/lab", mirror::Folder::IfMissing::Fail));
+  // Root copies these with cp -a.
+  for (const std::string& name : {std::string(mirror::kProgressName), std::string(protocol::kArrivalName)})
+    done(mirror::set_note(lab, name, done(files->get_xattr(top, name))));
+  file("/lab/b", "after the restore");
+  mirrored();
+  CHECK(read("/copy/b") == "after the restore");
+  take("restored");
+  CHECK_FALSE(stream_of("restored", "").empty());
+}
+
+TEST_CASE_METHOD(Sites, "a mirror of a folder above a target passes on no half-received state", "[cases]") {
+  folder("/backups");
+  for (int i = 0; i < 10; ++i) file("/lab/" + std::to_string(i), "old");
+  REQUIRE(mirror({}, 1h, "/lab", "/backups/lab").ok());
+  for (int i = 0; i < 10; ++i) done(write_at(*files, "/lab/" + std::to_string(i), 0, std::string(100'000, 'n')));
+  REQUIRE(mirror({.bytes_per_second = 50'000}, 12s, "/lab", "/backups/lab").code() == ErrorCode::Interrupted);
+  CHECK_THAT(refusal_in(mirror({}, 1h, "/backups", "/third")), Contains("subfolder /lab has only partly received"));
+  take("halfway", "/backups");
+  REQUIRE(mirror({}, 1h, "/lab", "/backups/lab").ok());
+  std::string stream;
+  const auto halfway = with_stream(stream, [&](Loop& loop, client::Filesystem& own, mirror::Wire& wire) {
+    return mirror::send(loop, own, wire, {true, "/backups", {}}, "halfway", "");
+  });
+  CHECK_THAT(refusal_in(halfway), Contains("subfolder /lab had only partly received"));
+  REQUIRE(mirror({}, 1h, "/backups", "/third").ok());
+  check_equal(text_of("/third/lab"), text_of("/lab"));
+}
+
 TEST_CASE_METHOD(Chain, "a chain of mirrors with timers waits for the run before it", "[cases]") {
   End source(*this);
   End target(*this);
