@@ -24,12 +24,16 @@ std::uint32_t set_id_bits_to_clear(const protocol::Attributes& file, const Calle
 }
 
 /// Root normally keeps the bits, so its changes need not wait to hear whether another mount has just set them.
-Task<Result<protocol::Attributes>> attributes_for(client::Filesystem& fs, InodeNumber inode, Caller caller) {
+Task<Result<protocol::Attributes>> attributes_for(client::Filesystem& fs, InodeNumber inode, Caller caller,
+                                                  bool is_write) {
   if (caller.uid == 0) {
     std::optional<protocol::Attributes> known = fs.last_known_attributes(inode);
     if (known && (known->mode & kSetIdBits) == 0) co_return std::move(*known);
   }
-  co_return co_await fs.current_attributes(inode);
+  // A write must go on while the metaserver is offline, if need be with the last known mode. The other changes need the
+  // metaserver anyway.
+  if (is_write) co_return co_await fs.current_attributes(inode);
+  co_return co_await fs.get_attributes(inode);
 }
 
 }  // namespace
@@ -40,7 +44,8 @@ Caller caller_of(fuse_req_t request) {
 }
 
 Task<Result<void>> clear_set_id_bits(client::Filesystem& fs, InodeNumber inode, Caller caller, FileChange change) {
-  MENDFS_CO_TRY(const protocol::Attributes file, co_await attributes_for(fs, inode, caller));
+  MENDFS_CO_TRY(const protocol::Attributes file,
+                co_await attributes_for(fs, inode, caller, change == FileChange::Content));
   const std::uint32_t bits = set_id_bits_to_clear(file, caller, change);
   if (bits == 0) co_return Result<void>();
   protocol::SetAttributesRequest request;
@@ -62,7 +67,7 @@ Task<Result<protocol::SetAttributesRequest>> with_set_id_bits_cleared(client::Fi
   // chown(-1, -1) arrives as a request that sets nothing.
   const bool is_empty = !sets_owner && !request.size && !request.mode && !request.atime && !request.mtime;
   if (!sets_owner && !request.size && !is_empty) co_return request;
-  MENDFS_CO_TRY(const protocol::Attributes file, co_await attributes_for(fs, request.inode, caller));
+  MENDFS_CO_TRY(const protocol::Attributes file, co_await attributes_for(fs, request.inode, caller, false));
   // The kernel lets anybody send an empty request, but only the owner and root may change the mode that way.
   if (is_empty && caller.uid != file.uid && caller.uid != 0) co_return request;
   const std::uint32_t bits = set_id_bits_to_clear(file, caller, request.size ? FileChange::Content : FileChange::Owner);

@@ -3,6 +3,17 @@
 #include "client/parts.h"
 
 namespace mendfs::client {
+namespace {
+
+/// Open files can be written while the metaserver is offline, so a write waits only briefly for newer attributes.
+constexpr auto kAttributesWaitMax = std::chrono::milliseconds(500);
+
+Task<void> catch_up_and_tell(Inodes* inodes, File file, Promise<Result<void>> done) {
+  Result<void> caught_up = co_await inodes->catch_up(std::move(file));
+  done.set(std::move(caught_up));
+}
+
+}  // namespace
 
 std::optional<protocol::Attributes> Filesystem::last_known_attributes(InodeNumber inode) const {
   const File file = parts_->inodes.find(inode);
@@ -13,7 +24,11 @@ std::optional<protocol::Attributes> Filesystem::last_known_attributes(InodeNumbe
 Task<Result<protocol::Attributes>> Filesystem::current_attributes(InodeNumber inode) {
   const File file = parts_->inodes.find(inode);
   if (file == nullptr) co_return co_await get_attributes(inode);
-  MENDFS_CO_TRY_VOID(co_await parts_->inodes.catch_up(file));
+  if (!Inodes::is_behind(*file) || !parts_->cache.hears_changes()) co_return file->attributes();
+  auto [promise, future] = make_promise<Result<void>>(parts_->loop);
+  parts_->background.spawn(catch_up_and_tell(&parts_->inodes, file, promise));
+  const std::optional<Result<void>> caught_up = co_await future.until(parts_->loop.now() + kAttributesWaitMax);
+  if (caught_up && !caught_up->ok()) co_return caught_up->error();
   co_return file->attributes();
 }
 

@@ -404,6 +404,72 @@ TEST_CASE_METHOD(HandedOver, "fsync covers closed writes although its mount is c
   CHECK_FALSE(has_unsynced_bytes());
 }
 
+TEST_CASE_METHOD(HandedOver, "fsync waits for offline replicas only if another mount has just written",
+                 "[delegations]") {
+  const bool is_written_elsewhere = GENERATE(false, true);
+  const client::HandleId syncing = open_on(other, true).handle;
+  if (is_written_elsewhere) {
+    const client::HandleId written = open_on(holder, true).handle;
+    write_on(holder, written, 0, std::string(20'000, 'b'));
+    close_on(holder, written);
+  }
+  // This mount's own change gives the file a new ctime.
+  protocol::SetAttributesRequest request;
+  request.inode = files[0];
+  request.mode = 0600;
+  REQUIRE(run(world, other.filesystem->set_attributes(request)).ok());
+  for (Slot slot = 0; slot < cluster.slot_count(); ++slot)
+    world.network().block_both_ways(other.machine->id(), cluster.data(slot).id());
+  std::optional<Result<void>> synced;
+  Scope waiting;
+  waiting.spawn(detail::keep_result(other.filesystem->fsync(syncing, true), &synced));
+  world.run_for(20s);
+  CHECK(synced.has_value() == !is_written_elsewhere);
+  world.network().heal_all();
+  REQUIRE(world.run_until([&] { return synced.has_value(); }, 120s));
+  CHECK(synced->ok());
+}
+
+TEST_CASE_METHOD(HandedOver, "fsync covers a write that was closed while its own open was under way", "[delegations]") {
+  for (int round = 0; round < 20; ++round) {
+    CAPTURE(round);
+    const client::HandleId written = open_on(holder, true).handle;
+    write_on(holder, written, 0, std::string(20'000, 'b'));
+    world.network().faults() = {.late_per_million = 300'000, .late_max = 200ms};
+    std::optional<Result<client::Opened>> opened;
+    Scope opening;
+    opening.spawn(detail::keep_result(other.filesystem->open(files[0], client::OpenFlags()), &opened));
+    close_on(holder, written);
+    REQUIRE(world.run_until([&] { return opened.has_value(); }, 60s));
+    world.network().faults() = {};
+    REQUIRE(opened->ok());
+    const client::HandleId syncing = (*opened)->handle;
+    REQUIRE(run(world, other.filesystem->fsync(syncing, true)).ok());
+    CHECK_FALSE(has_unsynced_bytes());
+    other.filesystem->release(syncing);
+    world.run_for(20s);
+  }
+}
+
+TEST_CASE_METHOD(HandedOver, "the mode that a write goes by is known without the metaserver", "[delegations]") {
+  open_on(other, true);
+  protocol::SetAttributesRequest request;
+  request.inode = files[0];
+  request.mode = S_ISUID | 0755;
+  REQUIRE(run(world, holder.filesystem->set_attributes(request)).ok());
+  SECTION("the metaserver is asked while it answers") {
+    const Result<protocol::Attributes> current = run(world, other.filesystem->current_attributes(files[0]));
+    REQUIRE(current.ok());
+    CHECK((current->mode & S_ISUID) != 0);
+  }
+  SECTION("the wait for it is short") {
+    cut_off(other);
+    const Time before = world.now();
+    CHECK(run(world, other.filesystem->current_attributes(files[0])).ok());
+    CHECK(world.now() - before < 1s);
+  }
+}
+
 TEST_CASE_METHOD(HandedOver, "a file that was just closed is not written elsewhere", "[delegations]") {
   const client::HandleId handle = open_on(holder, true).handle;
   const bool for_writing = GENERATE(false, true);

@@ -374,9 +374,15 @@ Task<Result<void>> FileIo::sync_writes_of_others(File file) {
   }
   // Dataservers sync by themselves within seconds. A wrong clock or a late delivery can make a file look older than its
   // bytes, so they are asked in any case, and the age only decides whether to wait for those that do not answer.
-  const bool is_fresh = file->attributes().ctime > meta_.wall_now() - Duration(2 * timing::kDataSyncEvery).count();
+  // If no other mount has changed the file since it was opened, a later ctime comes from this mount's own writes.
+  const bool is_ctime_own = cache_.hears_changes() && file->changes_heard() == 0;
+  const WallTime ctime = file->attributes().ctime;
+  const WallTime changed_elsewhere = is_ctime_own ? file->first_ctime().value_or(ctime) : ctime;
+  std::set<Range> fresh;
+  if (changed_elsewhere > meta_.wall_now() - Duration(2 * timing::kDataSyncEvery).count())
+    fresh = ranges_with_bytes(*file);
   std::vector<Range> listed(ranges.begin(), ranges.end());
-  syncs.push_back(syncer_.sync_ranges(file->inode, std::move(listed), is_fresh));
+  syncs.push_back(syncer_.sync_ranges(file->inode, std::move(listed), std::move(fresh)));
   const std::vector<Result<void>> results = co_await all_of(loop_, std::move(syncs));
   co_return all_succeeded(results);
 }

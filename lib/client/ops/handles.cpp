@@ -116,6 +116,7 @@ Task<Result<Opened>> Handles::do_open(InodeNumber inode, OpenFlags flags, Came c
   const SessionId session = meta_.session();
   const std::uint64_t freeze = meta_.newest_freeze();
   const Reporter::Making making(reporter_);
+  const Inodes::Listener listener(inodes_, inode);
   auto answer = co_await meta_.call(std::move(request), inode);
   if (!answer) {
     if (name && answer.code() == ErrorCode::StaleHandle) cache_.drop_name(*name);
@@ -130,6 +131,7 @@ Task<Result<Opened>> Handles::do_open(InodeNumber inode, OpenFlags flags, Came c
       attributes.link_count == 0 && came == Came::ByName && (known == nullptr || known->use().handle_count == 0);
   const bool is_second = flags.write && !lock && inodes_.find(inode) != nullptr;
   const File file = inodes_.open(attributes, answer->change.epoch);
+  listener.pass_on_to(*file);
   Inodes::record_freeze(*file, freeze);
   reporter_.record_open(file, flags.write, session, answer->change);
   if (flags.write) inodes_.rooms.learn(file, answer->rooms, answer->change.epoch);

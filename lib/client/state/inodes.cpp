@@ -22,6 +22,7 @@ File Inodes::open(const protocol::Attributes& attributes, std::uint64_t epoch) {
     return file;
   }
   file = std::make_shared<OpenFile>(loop_, attributes, epoch, meta_.session());
+  file->first_ctime_ = attributes.ctime;
   files_.emplace(attributes.inode, file);
   return file;
 }
@@ -94,6 +95,10 @@ void Inodes::hear_of(const protocol::ChangesRequest::Answer& changes) {
     for (const auto& [inode, file] : files_) ++file->changes_heard_;
   for (const InodeNumber inode : changes.inodes)
     if (const File file = find(inode)) ++file->changes_heard_;
+  if (changes.unknown)
+    for (auto& [inode, has_changed] : listeners_) has_changed = true;
+  for (const InodeNumber inode : changes.inodes)
+    for (auto [at, end] = listeners_.equal_range(inode); at != end; ++at) at->second = true;
 }
 
 void Inodes::record_name(InodeNumber inode, std::string name) {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <string>
 #include <unordered_map>
 
@@ -64,6 +65,21 @@ class Inodes {
   }
   /// Others have changed files.
   void hear_of(const protocol::ChangesRequest::Answer& changes);
+  /// Catches the news of a change that overtakes the answer to an open, when there may be no OpenFile to count it.
+  class Listener {
+   public:
+    Listener(Inodes& inodes, InodeNumber inode) : inodes_(inodes), entry_(inodes.listeners_.emplace(inode, false)) {}
+    Listener(const Listener&) = delete;
+    Listener& operator=(const Listener&) = delete;
+    ~Listener() { inodes_.listeners_.erase(entry_); }
+    void pass_on_to(OpenFile& file) const {
+      if (entry_->second) record_change(file);
+    }
+
+   private:
+    Inodes& inodes_;
+    std::multimap<InodeNumber, bool>::iterator entry_;
+  };
 
   /// Null: nobody goes on after this process.
   Ledger* ledger = nullptr;
@@ -77,10 +93,13 @@ class Inodes {
   std::string name_of(InodeNumber inode) const;
 
  private:
+  static void record_change(OpenFile& file) { ++file.changes_heard_; }
+
   Loop& loop_;
   MetaClient& meta_;
   MetaCache& cache_;
   std::unordered_map<InodeNumber, File> files_;
+  std::multimap<InodeNumber, bool> listeners_;  // true: another mount has changed the inode
   std::unordered_map<InodeNumber, std::string> names_;
 };
 

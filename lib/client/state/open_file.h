@@ -92,6 +92,8 @@ class OpenFile {
   std::uint64_t changes_heard() const { return changes_heard_; }
   /// What changes_heard() was when an fsync last covered the writes of other mounts. Nothing: none has.
   std::optional<std::uint64_t> changes_synced() const { return changes_synced_; }
+  /// The ctime from before this mount's own writes. Nothing: the file was inherited from another worker.
+  std::optional<WallTime> first_ctime() const { return first_ctime_; }
   const FileUse& use() const { return use_; }
   /// Bytes were committed that the metaserver's size does not cover.
   bool is_longer_than_reported() const { return writes_.committed_end() > attributes_.size; }
@@ -122,7 +124,8 @@ class OpenFile {
   /// How often another mount was heard to have changed it, and of which of these `attributes_` tell. Of Inodes.
   std::uint64_t changes_heard_ = 0;
   std::uint64_t changes_known_ = 0;
-  std::uint64_t freeze_known_ = 0;  // `attributes_` know of this MetaClient::newest_freeze(). Of Inodes
+  std::optional<WallTime> first_ctime_;  // of Inodes
+  std::uint64_t freeze_known_ = 0;       // `attributes_` know of this MetaClient::newest_freeze(). Of Inodes
 
   FileWrites writes_;
   std::size_t counted_cost_ = 0;  // of `writes_`, in what Writer::queued_size() says

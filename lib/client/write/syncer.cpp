@@ -147,8 +147,10 @@ bool Syncer::is_range_synced(Range range, const std::set<Slot>& synced) const {
          std::ranges::all_of(slots, [&](Slot slot) { return synced.contains(slot) || !servers_.is_reachable(slot); });
 }
 
-Task<Result<void>> Syncer::sync_ranges(InodeNumber inode, std::vector<Range> ranges, bool insists) {
-  const Duration attempt_max = insists ? timing::kWriteResendAfter : timing::kDataSyncEvery;
+Task<Result<void>> Syncer::sync_ranges(InodeNumber inode, std::vector<Range> ranges, std::set<Range> fresh) {
+  const Duration attempt_max = fresh.empty() ? timing::kDataSyncEvery : timing::kWriteResendAfter;
+  // Until then, another replica may return or the failed one may be replaced.
+  const Time disk_errors_count_from = loop_.now() + 2 * timing::kDataSyncEvery;
   std::set<Slot> synced;
   std::vector<Slot> awaited;
   Retry retry(loop_, &waits_, "fsync", inode, timeout_,
@@ -164,9 +166,21 @@ Task<Result<void>> Syncer::sync_ranges(InodeNumber inode, std::vector<Range> ran
     std::vector<Task<Result<void>>> calls;
     for (const Slot slot : asked) calls.push_back(sync_whole_log(slot, retry.deadline(attempt_max), &synced));
     const std::vector<Result<void>> answers = co_await all_of(loop_, std::move(calls));
-    for (const Result<void>& answer : answers)
+    std::set<Slot> broken;
+    for (auto slot = asked.begin(); const Result<void>& answer : answers) {
       if (!answer) retry.failed(answer.error().message);
-    std::erase_if(ranges, [&](Range range) { return !insists || is_range_synced(range, synced); });
+      if (answer.code() == ErrorCode::Io) broken.insert(*slot);
+      ++slot;
+    }
+    for (const Range range : ranges) {
+      if (broken.empty() || servers_.has_ended(range)) continue;
+      if (fresh.contains(range) && loop_.now() < disk_errors_count_from) continue;
+      const std::vector<Slot> slots = servers_.slots_of(range);
+      if (std::ranges::none_of(slots, [&](Slot slot) { return synced.contains(slot); }) &&
+          std::ranges::any_of(slots, [&](Slot slot) { return broken.contains(slot); }))
+        co_return retry.error("no replica could sync the file");
+    }
+    std::erase_if(ranges, [&](Range range) { return !fresh.contains(range) || is_range_synced(range, synced); });
     if (ranges.empty()) break;
     awaited = servers_.slots_of(ranges.front());
     const std::vector<protocol::Channel::Use> connections = use_replicas(servers_, ranges.front());

@@ -43,9 +43,10 @@ class Syncer {
   /// tell, too.
   Task<Result<void>> sync_one_copy(File file);
   /// For the writes of other mounts, whose log positions this mount does not know: the reachable replicas of these
-  /// ranges sync all that they have. With `insists` it waits until they have, and until each range has such a replica.
-  /// Otherwise each replica is asked once.
-  Task<Result<void>> sync_ranges(InodeNumber inode, std::vector<Range> ranges, bool insists);
+  /// ranges sync all that they have. For the ranges in `fresh` it waits until they have, and until each has such a
+  /// replica. The replicas of the other ranges are asked once. Io if no replica of a range has synced and one has a
+  /// disk error.
+  Task<Result<void>> sync_ranges(InodeNumber inode, std::vector<Range> ranges, std::set<Range> fresh);
   /// Call it when the writes of other mounts are durable, up to this OpenFile::changes_heard().
   static void record_changes_synced(const File& file, std::uint64_t heard) {
     file->changes_synced_ = std::max(file->changes_synced_.value_or(0), heard);
