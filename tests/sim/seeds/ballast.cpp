@@ -62,10 +62,12 @@ std::uint64_t capacity_for_blocks(Cluster& cluster, std::uint32_t copy_count) {
   return placement.capacity(copy_count);
 }
 
-/// Whether any one disk has room for such a file, with the hashes and records of its blocks.
+/// Whether a quarter of the disks have room for such a file, with the hashes and records of its blocks. A file is
+/// placed before its size is known, so the few attempts of a minute may miss the last disks that could take it.
 bool has_room_for(Cluster& cluster, std::uint64_t size) {
   const Placement placement = cluster.placement();
-  return std::ranges::any_of(placement.disks, [&](const auto& disk) { return disk.second.free >= size + size / 4; });
+  const auto has_room = [&](const auto& disk) { return disk.second.free >= size + size / 4; };
+  return 4 * static_cast<std::size_t>(std::ranges::count_if(placement.disks, has_room)) >= placement.disks.size();
 }
 
 }  // namespace
@@ -108,7 +110,7 @@ Task<std::string> Ballast::fill(Loop& loop, client::Filesystem& filesystem, std:
       const bool is_full = made.code() == ErrorCode::NoSpace &&
                            (cluster_.placement().used() + bytes_of_records(cluster_)) * 100 >= wanted;
       if (excuses != nullptr && excuses->excuse(is_full, "records of files and layers have filled the disks")) break;
-      // A file can be a tenth of such a small disk. If none has room for one, smaller files must still fit.
+      // A file can be a tenth of such a small disk. If few have room for one, smaller files must still fit.
       if (made.code() == ErrorCode::NoSpace && !has_room_for(cluster_, size) && !std::exchange(is_small, true)) {
         size /= 4;
         worked = loop.now();
