@@ -46,6 +46,8 @@ struct PlanOptions {
   std::uint64_t pool_ahead = 1U << 30;
   /// So long a ring must be unused before it ends.
   Duration end_after = std::chrono::seconds(10);
+  /// A dataserver refuses a write that does not fit as a whole, so the trash leaves room for the largest message.
+  std::uint64_t largest_write = 3U << 20;
   /// With more entries in the trash, the oldest go.
   std::uint64_t trash_count_max = 10'000'000;
   /// So long the way back from a restore stays open.

@@ -9,8 +9,6 @@ namespace {
 
 /// The reserve is a little more than the 64th of a disk below which placement takes the disk for full.
 constexpr double kReservePart = 0.02;
-/// A dataserver refuses a write that does not fit as a whole, so a small disk keeps room for the largest message.
-constexpr double kLargestWrite = 3 << 20;
 constexpr double kReservePartMax = 0.2;
 /// Purged space comes back after some seconds. A purge frees what recent writes would take, up to this part of the
 /// disk, so that a fast writer does not wait again at once.
@@ -29,18 +27,19 @@ constexpr double kTooLittlePart = 0.01;
 /// `df` counts the trash as free, so writes do not fail for more than this.
 constexpr double kTooLittleIfFull = 1 << 20;
 
-double writable_min(double size) {
-  return std::max(std::min(size * kWritablePartMax, kLargestWrite), std::min(size * kWritablePart, kWritableMax));
+double writable_min(double size, double largest_write) {
+  return std::max(std::min(size * kWritablePartMax, largest_write), std::min(size * kWritablePart, kWritableMax));
 }
 
 /// Returns what writes and compaction lack on the dataserver, or 0.
-double lack_of_writes(const DiskUse& use, Slot slot, double dead, double written) {
+double lack_of_writes(const DiskUse& use, Slot slot, double dead, double written, double largest_write) {
   const double size = use.size(slot);
-  const double reserve = std::max(size * kReservePart, std::min(size * kReservePartMax, kLargestWrite));
+  const double reserve = std::max(size * kReservePart, std::min(size * kReservePartMax, largest_write));
   const double free_soon = use.free_now(slot) + std::max(dead - size * kDeadPartLeft, 0.0);
   double lack = 0;
   if (free_soon < reserve) lack = std::max(reserve, std::min(reserve + written, size * kPurgedToPartMax)) - free_soon;
-  if (use.free(slot) < writable_min(size)) lack = std::max(lack, 2 * writable_min(size) - use.free(slot));
+  if (use.free(slot) < writable_min(size, largest_write))
+    lack = std::max(lack, 2 * writable_min(size, largest_write) - use.free(slot));
   return lack;
 }
 
@@ -64,9 +63,11 @@ SpaceWanted::SpaceWanted(const DiskUse& use, const RingWatch& watch, const Deman
     if (!view.reachable || !view.last || view.last->total_bytes == 0) continue;
     const auto dead = static_cast<double>(view.last->dead_bytes);
     const auto written = demand.written.find(slot);
-    const double lack = std::max(lack_of_writes(use, slot, dead, written == demand.written.end() ? 0 : written->second),
-                                 lack_of_copies(use, slot, demand));
-    if (use.free(slot) < std::max(kFullBelowBytes, writable_min(use.size(slot)))) full_.insert(slot);
+    const double lack = std::max(
+        lack_of_writes(use, slot, dead, written == demand.written.end() ? 0 : written->second, demand.largest_write),
+        lack_of_copies(use, slot, demand));
+    if (use.free(slot) < std::max(kFullBelowBytes, writable_min(use.size(slot), demand.largest_write)))
+      full_.insert(slot);
     if (lack <= 0) continue;
     lacking_[slot] = lack;
     margins_[slot] = use.free(slot) + lack;

@@ -9,6 +9,7 @@
 #include "block/holders.h"
 #include "metaserver/cluster/disk_use.h"
 #include "metaserver/cluster/ring_watch.h"
+#include "metaserver/placement/plan_options.h"
 
 namespace mendfs::metaserver {
 
@@ -22,6 +23,7 @@ class SpaceWanted {
     Bytes written = {};  // in about the last minute
     RoomRequests requests = {};
     double trash_part = 0;  // of all stored bytes
+    double largest_write = static_cast<double>(PlanOptions().largest_write);
   };
 
   /// Copies that are under way count as complete. A dataserver that is offline adds nothing to what the others need.
