@@ -106,11 +106,12 @@ mendfs_run(sim_raft sim sim_raft)
 mendfs_library(simcluster sim LAYERS models cluster seeds
   DEPENDS mendfs_simworld mendfs_client mendfs_mirror mendfs_metaservice mendfs_dataservice)
 mendfs_simulation(sim sim mendfs_simcluster)
-foreach(first RANGE 1 200 40)
-  # The first 80 run twice, which shows that a seed decides everything.
-  math(EXPR is_once "${first} / 80")
+# Each part takes every fifth of the seeds 1 to 200, so that half of its clusters are installed ones.
+foreach(first RANGE 1 5)
+  # The first part runs twice, which shows that a seed decides everything.
+  math(EXPR is_once "${first} - 1")
   mendfs_run(sim_seeds_from_${first} sim ${CMAKE_COMMAND} -E env MENDFS_FIRST_SEED=${first} MENDFS_SEEDS=40
-    MENDFS_SEEDS_ONCE=${is_once} $<TARGET_FILE:sim> [seeds])
+    MENDFS_SEEDS_STEP=5 MENDFS_SEEDS_ONCE=${is_once} $<TARGET_FILE:sim> [seeds])
   set_tests_properties(sim_seeds_from_${first} PROPERTIES TIMEOUT 3000)
 endforeach()
 set(others "~[seeds]")

@@ -148,7 +148,7 @@ rpc::Call call_of(const Step& step) {
     case Step::Kind::MoveDataserver:
       return {"ring.move_server", {step.slots.at(0), address}};
     case Step::Kind::SetStripes:
-      return {"ns.set_redundancy", {"/", 0, 0, kFirstBlockSize, kFirstStripeSize, false}};
+      return {"ns.set_redundancy", {"/", 0, 0, kFirstBlockSize, kFirstStripeSize, kFirstAudit}};
     case Step::Kind::SetCopies:
       return {"ns.set_redundancy", {"/", kProtectedCopies, kProtectedWriteMin, 0}};
     case Step::Kind::AddMetaserver:

@@ -15,8 +15,6 @@ namespace {
 
 using StepKind = Step::Kind;
 
-/// Two metaservers are worse than one, because both must run.
-constexpr std::size_t kGroupSize = 3;
 /// A new filesystem has this setting. Another setting is somebody's choice.
 constexpr std::uint64_t kFirstCopies = 2;
 

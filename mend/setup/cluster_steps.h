@@ -25,6 +25,9 @@ constexpr std::uint32_t kProtectedTrashHours = 24;
 /// Every new filesystem is set for hard disks.
 constexpr std::uint32_t kFirstBlockSize = 4U << 10;
 constexpr std::uint32_t kFirstStripeSize = 4U << 20;
+constexpr bool kFirstAudit = false;
+/// Two metaservers are worse than one, because both must run.
+constexpr std::size_t kGroupSize = 3;
 
 struct ClusterView {
   struct Dataserver {

@@ -2,8 +2,10 @@
 //
 //   MENDFS_SEEDS=1000 sim "[seeds]"                 how many, 200 by default
 //   MENDFS_FIRST_SEED=5000 sim "[seeds]"            where to begin, 1 by default
+//   MENDFS_SEEDS_STEP=5 sim "[seeds]"               only every fifth one from there
 //   MENDFS_SEEDS_ONCE=1 sim "[seeds]"               without a second run of each, to compare with: half the time
 //   MENDFS_SEEDS_WITH=mirrors sim "[seeds]"         only those of them that have drawn this ingredient
+//   MENDFS_SEEDS_WITH=installed sim "[seeds]"       only the installed clusters
 //   MENDFS_SEED=77 MENDFS_SIM_LOG=1 sim "[seeds]"   one of them, with all that the programs log
 //   MENDFS_SIM_MESSAGES=1                           and each message of the block protocol
 //   MENDFS_SIM_PAIRS=1                              also prints which pairs have met, and which rare branches were
@@ -33,6 +35,7 @@ std::uint64_t number_from_environment(const char* name, std::uint64_t otherwise)
 }
 
 bool has_drawn(const Shape& shape, std::string_view ingredient) {
+  if (ingredient == "installed") return shape.is_installed;
   const auto* const found = std::ranges::find(kIngredientNames, ingredient);
   REQUIRE(found != kIngredientNames.end());
   return shape.has(static_cast<Ingredient>(found - kIngredientNames.begin()));
@@ -67,12 +70,13 @@ TEST_CASE("a cluster under faults loses nothing it acknowledged and mends itself
   const std::uint64_t only = number_from_environment("MENDFS_SEED", 0);
   const std::uint64_t first = only != 0 ? only : number_from_environment("MENDFS_FIRST_SEED", 1);
   const std::uint64_t count = only != 0 ? 1 : number_from_environment("MENDFS_SEEDS", 200);
+  const std::uint64_t step = std::max<std::uint64_t>(number_from_environment("MENDFS_SEEDS_STEP", 1), 1);
   const bool is_once = number_from_environment("MENDFS_SEEDS_ONCE", 0) != 0;
   const char* const named = std::getenv("MENDFS_SEEDS_WITH");
   const std::string_view wanted = named == nullptr ? "" : named;
   Outcome total;
   std::vector<Ingredients> runs;
-  for (std::uint64_t seed = first; seed < first + count; ++seed) {
+  for (std::uint64_t seed = first; seed < first + count * step; seed += step) {
     if (!wanted.empty() && !has_drawn(shape_of(seed), wanted)) continue;
     const Outcome outcome = simulate(seed);
     if (only != 0) fmt::print("seed {}: {}, trace {:016x}\n", seed, outcome.summary, outcome.trace);
@@ -170,118 +174,147 @@ TEST_CASE("a file that is removed after a rescue stays away when the next restor
 }
 
 TEST_CASE("a drain keeps the rescue copy that reaches furthest while the others have just gone silent") {
-  const Outcome outcome = simulate(103513480000671);
+  const Outcome outcome = simulate_original(103513480000671);
   CHECK(outcome.failure == "");
   CHECK(outcome.met.has(Ingredient::RescueAmidFaults));
 }
 
+TEST_CASE("restores from a snapshot under a wrong clock crowd the second oldest version out") {
+  const Outcome outcome = simulate_original(622484185000125);
+  CHECK(outcome.failure == "");
+  CHECK(outcome.excused.contains("a version has made way for nine newer ones"));
+}
+
 TEST_CASE("a rescue copy may lack the last fence when a new dataserver joins") {
-  const Outcome outcome = simulate(539472771000577);
+  const Outcome outcome = simulate_original(539472771000577);
   CHECK(outcome.failure == "");
   CHECK(outcome.met.has(Ingredient::Rescue));
 }
 
 TEST_CASE("the way back loses a fence that a dataserver has missed, and then that one is away") {
-  const Outcome outcome = simulate(276876102002884);
+  const Outcome outcome = simulate_original(276876102002884);
   CHECK(outcome.failure == "");
   CHECK((outcome.met.has(Ingredient::WayBack) && outcome.met.has(Ingredient::AcceptOldMetadata)));
 }
 
 TEST_CASE("a mount writes on although the restore has lost replica sets that it knows") {
-  const Outcome outcome = simulate(539472771002420);
+  const Outcome outcome = simulate_original(539472771002420);
   CHECK(outcome.failure == "");
   CHECK(outcome.met.has(Ingredient::RescueAmidFaults));
 }
 
 TEST_CASE("a seed whose disks are all full goes without a rescue copy") {
-  const Outcome outcome = simulate(365679605009086);
+  const Outcome outcome = simulate_original(365679605009086);
   CHECK(outcome.failure == "");
   CHECK(outcome.excused.contains("no disk has room for a rescue copy"));
 }
 
+TEST_CASE("a seed ends where a drain and damage have taken both copies") {
+  const Outcome outcome = simulate_original(622484185002000);
+  CHECK(outcome.failure == "");
+  CHECK(outcome.excused.contains("a damaged replica restarted after the other was replaced"));
+}
+
 TEST_CASE("a loss is reported again if the worker dies just as fsync answers") {
-  const Outcome outcome = simulate(151217424000235);
+  const Outcome outcome = simulate_original(151217424000235);
   CHECK(outcome.failure == "");
   CHECK(outcome.met.has(Ingredient::KillWorker));
 }
 
+TEST_CASE("a lost host is replaced disk by disk although the metaserver restarts in between") {
+  const Outcome outcome = simulate_original(864282787003553);
+  CHECK(outcome.failure == "");
+  CHECK((outcome.met.has(Ingredient::LoseHost) && outcome.met.has(Ingredient::KillMeta)));
+}
+
 TEST_CASE("a mirror goes on after its only copy has had a disk error") {
-  const Outcome outcome = simulate(151217424000453);
+  const Outcome outcome = simulate_original(151217424000453);
   CHECK(outcome.failure == "");
   CHECK(outcome.met.has(Ingredient::Mirrors));
 }
 
 TEST_CASE("a folder stays in the trash above one that was deleted while the clock was behind") {
-  const Outcome outcome = simulate(302656907000224);
+  const Outcome outcome = simulate_original(302656907000224);
   CHECK(outcome.failure == "");
   CHECK(outcome.excused.contains("a folder stays in the trash for one in it that stays longer"));
 }
 
 TEST_CASE("a restore shows strays that a truncate would have cut off if its worker had lived") {
-  const Outcome outcome = simulate(276876102002963);
+  const Outcome outcome = simulate_original(276876102002963);
   CHECK(outcome.failure == "");
   CHECK(outcome.met.has(Ingredient::KillWorker));
   CHECK(outcome.met.has(Ingredient::AcceptOldMetadata));
 }
 
+TEST_CASE("a second writer dies in a file that has the strays of the first") {
+  const Outcome outcome = simulate_original(105331279000275);
+  CHECK(outcome.failure == "");
+  CHECK(outcome.excused.contains("a dead writer's last size is not found"));
+}
+
 TEST_CASE("a mirror does not take its own close for a write when a new leader is told of it again") {
-  const Outcome outcome = simulate(864282787002333);
+  const Outcome outcome = simulate_original(864282787002333);
   CHECK(outcome.failure == "");
   CHECK(outcome.met.has(Ingredient::Mirrors));
 }
 
 TEST_CASE("a deleted file stays open although its time in the trash ends while its mount stands still") {
-  const Outcome outcome = simulate(864282787002678);
+  const Outcome outcome = simulate_original(864282787002678);
   CHECK(outcome.failure == "");
   CHECK((outcome.met.has(Ingredient::ShortTrash) && outcome.met.has(Ingredient::Restore)));
 }
 
 TEST_CASE("a wiped dataserver moves although the leader has not yet missed it at its old address") {
-  const Outcome outcome = simulate(512287030000229);
+  const Outcome outcome = simulate_original(512287030000229);
   CHECK(outcome.failure == "");
   CHECK(outcome.met.has(Ingredient::MoveServer));
 }
 
 TEST_CASE("a snapshot has the name from before a rename whose client died without the answer") {
-  const Outcome outcome = simulate(117858245002099);
+  const Outcome outcome = simulate_original(117858245002099);
   CHECK(outcome.failure == "");
   CHECK(outcome.met.has(Ingredient::Snapshots));
 }
 
-TEST_CASE("smaller files fill the disks when few have room for a large one") {
-  CHECK(simulate(117858245003555).failure == "");
+TEST_CASE("smaller files fill the disks when none has room for a large one") {
+  CHECK(simulate_original(117858245003555).failure == "");
+}
+
+TEST_CASE("the first file of the sharers is written once a full dataserver has room") {
+  const Outcome outcome = simulate_original(117858245005660);
+  CHECK(outcome.failure == "");
+  CHECK(outcome.excused.contains("users wait for a full dataserver"));
 }
 
 TEST_CASE("fsync reports that a power cut has taken a truncate to the same size") {
-  const Outcome outcome = simulate(304787135000547);
+  const Outcome outcome = simulate_original(304787135000547);
   CHECK(outcome.failure == "");
   CHECK(outcome.excused.contains("fsync says EIO after the metaserver lost power"));
 }
 
 TEST_CASE("a filesystem is made although its first leaders end before their reservations") {
-  const Outcome outcome = simulate(304787135003083);
+  const Outcome outcome = simulate_original(304787135003083);
   CHECK(outcome.failure == "");
   CHECK(outcome.excused.contains("new leaders wait for reserved dataservers"));
 }
 
 TEST_CASE("the users get done when files are deleted from disks that a drain has filled") {
-  const Outcome outcome = simulate(365679605000135);
+  const Outcome outcome = simulate_original(365679605000135);
   CHECK(outcome.failure == "");
   CHECK(outcome.excused.contains("users wait for a full dataserver"));
 }
 
 TEST_CASE("a disk burns at rest only when the partitions of a restore are over") {
-  const Outcome outcome = simulate(365679605000619);
+  const Outcome outcome = simulate_original(365679605000619);
   CHECK(outcome.failure == "");
   CHECK(outcome.met.has(Ingredient::LoseServer));
 }
 
-// Each of these once met a rare case that it no longer meets, since changes of the programs have moved its events.
-TEST_CASE("seeds that once failed pass") {
-  const auto seed = GENERATE(as<std::uint64_t>{}, 622484185000125, 622484185002000, 864282787003553, 105331279000275,
-                             117858245005660, 365679605009460);
-  CAPTURE(seed);
-  CHECK(simulate(seed).failure == "");
+TEST_CASE("the old level does not last throughout if a migration asks for the end of the upgrade") {
+  const Outcome outcome = simulate_original(365679605009460);
+  CHECK(outcome.failure == "");
+  CHECK(original_shape_of(365679605009460).has(Ingredient::LateFinish));
+  CHECK((outcome.met.has(Ingredient::Rescue) && !outcome.met.has(Ingredient::LateFinish)));
 }
 
 TEST_CASE("an excuse that each seed needs is beyond its bound", "[excuses]") {

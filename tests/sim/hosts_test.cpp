@@ -235,7 +235,7 @@ TEST_CASE("the seeds have all shapes of clusters", "[hosts]") {
   std::size_t full = 0;
   std::size_t wide = 0;
   for (std::uint64_t seed = 1; seed <= 200; ++seed) {
-    const Shape shape = shape_of(seed);
+    const Shape shape = original_shape_of(seed);
     several += shape.host_count() > 1 ? 1U : 0U;
     full += shape.is_full ? 1U : 0U;
     wide += shape.seats.size() > 8 ? 1U : 0U;

@@ -68,6 +68,11 @@ std::vector<Slot> Cluster::slots_on(std::size_t host) const {
 
 std::size_t Cluster::next_host() const { return std::ranges::max(seats_, {}, &Seat::host).host + 1; }
 
+void Cluster::found_on_first_host() {
+  first_count_ = static_cast<std::uint32_t>(slots_on(seats_.front().host).size());
+  is_installed_ = true;
+}
+
 void Cluster::start_all() {
   for (std::size_t member = 0; member < meta_.size(); ++member)
     if (const MetaHost* host = meta_host(member); host == nullptr || !host->ended().empty()) start(*meta_[member]);
@@ -143,10 +148,13 @@ metaserver::MetaServerOptions Cluster::meta_options(std::size_t member) const {
     for (const Address& founder : meta_addresses()) options.founders.push_back(to_string(founder));
   options.log_segment_size = 64 << 10;
   options.checkpoint_bytes = 16 << 10;
-  options.copy_count = redundancy_.copy_count;
-  options.write_min = redundancy_.write_min;
+  if (!is_installed_) {
+    options.copy_count = redundancy_.copy_count;
+    options.write_min = redundancy_.write_min;
+  }
   options.plan.trash_count_max = trash_count_max_;
   options.plan.hold_after_restore = hold_after_restore_;
+  options.plan.largest_write = largest_write();
   options.plan.census = census_;
   options.plan.replace_after = redundancy_.replace_after;
   if (const std::uint64_t size = seats_.front().disk_size; size < Seat::kLargeDisk) {

@@ -77,6 +77,8 @@ class Cluster {
   /// Null: it does not run, or has not opened it yet.
   store::BlockStore* store(Slot slot);
 
+  /// See PlanOptions. An installed cluster scales it down with its disks, so that it keeps its trash at 90 % full.
+  std::uint64_t largest_write() const { return is_installed_ ? 64 << 10 : metaserver::PlanOptions().largest_write; }
   const Seat& seat(Slot slot) const { return seats_[slot]; }
   /// The disks of all dataservers, also of later ones. See SimDisk.
   void copy_on_write();
@@ -89,6 +91,9 @@ class Cluster {
   /// A number that no host has had.
   std::size_t next_host() const;
 
+  /// As with `mend init`: only the first host's dataservers found the filesystem, and the metaservers keep their
+  /// default copies. install() does the rest. Requires: no server has started, and the seats are ordered by host.
+  void found_on_first_host();
   /// Starts whatever is dead, and whatever has ended by itself anew.
   void start_all();
   /// Starts one server; what still runs in it is killed.
@@ -169,7 +174,8 @@ class Cluster {
   dataserver::DataServerOptions data_options(Slot slot) const;
 
   SimWorld& world_;
-  const std::uint32_t first_count_;  // of dataservers
+  std::uint32_t first_count_;  // of dataservers
+  bool is_installed_ = false;
   const Redundancy redundancy_;
   std::uint16_t meta_port_ = 1111;
   std::vector<Seat> seats_;

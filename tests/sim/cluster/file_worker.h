@@ -22,6 +22,9 @@ struct WorkerOptions {
   std::uint32_t file_count = 2;
   std::uint32_t operation_count = 120;
   std::uint64_t file_size_max = 24 * 1024;
+  std::uint32_t block_size = kBlockSizeDefault;  // to which some writes are aligned
+  /// The owner of its files. Unless this is root, Users gives each further writer the next ID.
+  std::uint32_t uid = 0;
   std::string client;  // what its mount calls itself
   /// Now and then removes a file that it goes on using.
   bool unlinks = false;

@@ -37,6 +37,7 @@ Task<bool> FileWorker::create(const FileModel* model, std::vector<Layout> layout
   request.parent = kRootInode;
   request.name = file->name;
   request.mode = 0100644;
+  request.uid = request.gid = options_.uid;
   client::OpenFlags flags;
   flags.write = true;
   const std::uint64_t losses = journal_.meta_losses;
@@ -62,8 +63,9 @@ Task<bool> FileWorker::write(Mine& mine, bool aligned) {
     if (end < options_.file_size_max) offset = end;
   }
   if (aligned) {
-    offset = offset / kBlockSizeDefault * kBlockSizeDefault;
-    size = (size + kBlockSizeDefault - 1) / kBlockSizeDefault * kBlockSizeDefault;
+    const std::uint64_t block_size = options_.block_size;
+    offset = offset / block_size * block_size;
+    size = (size + block_size - 1) / block_size * block_size;
   }
   co_return co_await write_at(mine, offset, random_bytes(random_, static_cast<std::size_t>(size)));
 }

@@ -82,6 +82,7 @@ void Users::start_writer(std::size_t which) {
   Writer& writer = writers_[which];
   WorkerOptions options = options_;
   options.operation_count = writer.operations_left;
+  if (options.uid != 0) options.uid += static_cast<std::uint32_t>(which);
   client::Options mount = cluster_.mount_options(*writer.machine);
   std::string name = fmt::format("writer{}", which);
   if (writer.lives > 0) {

@@ -176,6 +176,8 @@ struct Journal {
   /// When a disk last had so little room that a write may be refused, and that the trash gives way. -1: never.
   Time full_disk_at{-1};
   Time short_disk_at{-1};
+  /// A repair, a drain or a migration has begun. The trash is also purged for the room that these wait for.
+  bool may_copies_need_room = false;
   /// When a holder of each range last had such a disk.
   std::map<Range, Time> full_holder_at;
   std::map<Range, Time> short_holder_at;

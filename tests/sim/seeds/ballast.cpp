@@ -78,6 +78,7 @@ Task<Result<protocol::Attributes>> Ballast::add(client::Filesystem& filesystem, 
   request.parent = kRootInode;
   request.name = name;
   request.mode = S_IFREG | 0644;
+  request.uid = request.gid = first_uid_ + static_cast<std::uint32_t>(names_ % user_count_);
   client::OpenFlags flags;
   flags.write = true;
   MENDFS_CO_TRY(const client::Opened opened, co_await filesystem.create(std::move(request), flags));

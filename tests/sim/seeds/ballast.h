@@ -14,7 +14,9 @@ namespace mendfs::sim {
 
 class Ballast {
  public:
-  explicit Ballast(Cluster& cluster) : cluster_(cluster) {}
+  /// The files belong to `user_count` users in turn, whose IDs begin at `first_uid`.
+  explicit Ballast(Cluster& cluster, std::uint32_t first_uid = 0, std::uint32_t user_count = 1)
+      : cluster_(cluster), first_uid_(first_uid), user_count_(user_count) {}
 
   // Each answers with what went wrong; empty: nothing.
 
@@ -42,6 +44,8 @@ class Ballast {
   };
 
   Cluster& cluster_;
+  std::uint32_t first_uid_;
+  std::uint32_t user_count_;
   std::vector<File> files_;
   std::uint64_t names_ = 0;
 };

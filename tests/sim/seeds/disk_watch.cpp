@@ -55,6 +55,13 @@ void DiskWatch::note_full(const std::vector<Slot>& slots) {
     for (const Range range : lists.ranges_of(slot)) journal_.full_holder_at[range] = journal_.full_disk_at;
 }
 
+/// The trash is purged early only for a reserve of 2 % of a disk, or one largest write but at most a fifth of the disk,
+/// and for the room that a repair, a drain or a migration waits for.
+std::uint64_t DiskWatch::room_before_purge(std::uint64_t disk_size) const {
+  if (journal_.may_copies_need_room) return disk_size / 5;
+  return std::max(disk_size / 50, std::min(disk_size / 5, cluster_.largest_write()));
+}
+
 void DiskWatch::look() {
   look_for_former_holders();
   std::vector<Slot> full;
@@ -63,8 +70,8 @@ void DiskWatch::look() {
     // Writes leave the reserve free, and room for a segment and for what is on its way.
     const std::uint64_t reserve = cluster_.seat(slot).reserve_size();
     if (space.ok() && space->free_bytes < 2 * reserve) full.push_back(slot);
-    // undo.md: the trash gives way while a dataserver has less than 20 % free.
-    if (space.ok() && space->free_bytes < 2 * reserve + space->total_bytes / 5) journal_.see_short_disk(slot);
+    if (space.ok() && space->free_bytes < 2 * reserve + room_before_purge(space->total_bytes))
+      journal_.see_short_disk(slot);
   }
   if (!full.empty()) note_full(full);
   if (cluster_.seat(0).disk_size == Cluster::Seat::kLargeDisk) return;

@@ -22,6 +22,7 @@ class DiskWatch {
  private:
   Task<void> watch(Loop& loop);
   void look();
+  std::uint64_t room_before_purge(std::uint64_t disk_size) const;
   void note_full(const std::vector<Slot>& slots);
   void look_for_former_holders();
 

@@ -2,6 +2,9 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
+#include <array>
+
 #include "base/assert.h"
 #include "protocol/common/timing.h"
 
@@ -228,6 +231,9 @@ void FaultPlan::count(Ingredient fault) {
   const bool is_harmless = fault == Scrub || fault == DeclareLost || fault == BreakLocks || fault == WrongClock ||
                            fault == ReturnServer || fault == Stripes || fault == NoAudit;
   if (!is_harmless) trouble_for(3s);
+  constexpr std::array kMakeCopies{WipeVictim,  LoseSegment, OldCopy,    WipeHost, WipeAllCopies,
+                                   DrainServer, DrainHost,   LoseServer, LoseHost, SetRedundancy};
+  if (std::ranges::count(kMakeCopies, fault) > 0) journal_.may_copies_need_room = true;
 }
 
 void FaultPlan::trouble_for(Duration length) {

@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <array>
 
+#include "tests/sim/cluster/installed.h"
+
 namespace mendfs::sim {
 namespace {
 
@@ -12,6 +14,8 @@ namespace {
 constexpr std::uint64_t kFullDiskUnit = 512 << 10;
 /// Large enough for all that the users write, with any number of copies.
 constexpr std::uint64_t kRoomyDiskUnit = 4 << 20;
+/// Large enough that the last 5 % hold the users' first files.
+constexpr std::uint64_t kInstalledDiskUnit = 1 << 20;
 
 /// Half of the runs have what a new filesystem has.
 Cluster::Redundancy any_redundancy(SimRandom& random, std::uint64_t copies_max) {
@@ -47,31 +51,26 @@ Shape any_cluster(SimRandom& random) {
   return shape;
 }
 
-}  // namespace
-
-std::uint64_t Shape::any_disk_size(SimRandom& random) const {
-  constexpr std::array<std::uint64_t, 10> kUnits{1, 1, 1, 2, 2, 2, 3, 4, 5, 8};
-  return disk_unit == 0 ? Cluster::Seat::kLargeDisk : disk_unit * kUnits.at(random.below(kUnits.size()));
-}
-
-std::uint32_t Shape::any_stripe_blocks(SimRandom& random) const {
-  if (!has(Ingredient::Stripes)) return 1;
-  return 2U << random.below(random.one_in(3) ? 15 : 4);
-}
-
-std::string Shape::describe() const {
-  std::string text;
-  for (std::size_t i = 0; i < seats.size(); ++i) {
-    if (i > 0) text += seats[i].host == seats[i - 1].host ? "+" : " ";
-    text += std::to_string(disk_unit == 0 ? 1 : seats[i].disk_size / disk_unit);
+Shape any_installed_cluster(SimRandom& random) {
+  Shape shape;
+  shape.is_installed = shape.is_full = true;
+  shape.full_percent = 5 * random.between(10, 19);
+  shape.disk_unit = kInstalledDiskUnit;
+  const bool is_usual = random.below(8) < 5;
+  const std::uint64_t host_count = is_usual ? 3 : random.between(1, 5);
+  for (std::size_t host = 0; host < host_count; ++host) {
+    // `mend init` needs two disks.
+    const std::uint64_t disks = is_usual ? 2 : random.between(host == 0 ? 2 : 1, host_count > 3 ? 2 : 3);
+    for (std::uint64_t i = 0; i < disks; ++i)
+      shape.seats.push_back({host, shape.disk_unit * (is_usual ? 2 : random.between(2, 3))});
   }
-  return fmt::format("disks {}{}, {} copies, write minimum {}", text, is_full ? " full" : "", redundancy.copy_count,
-                     redundancy.write_min);
+  const InstalledSettings settings = installed_settings(host_count);
+  shape.member_count = settings.member_count;
+  shape.redundancy = settings.redundancy;
+  return shape;
 }
 
-Shape shape_of(std::uint64_t seed) {
-  SimRandom random(~seed);
-  Shape shape = any_cluster(random);
+void draw_ingredients(Shape& shape, SimRandom& random) {
   Ingredients& drawn = shape.drawn;
   const std::uint64_t quarters = random.between(1, 3);
   const auto draw = [&](std::size_t from, std::size_t end) {
@@ -96,7 +95,49 @@ Shape shape_of(std::uint64_t seed) {
   draw(kDrawnLastFrom, kIngredientCount);
   if (!drawn.has(Ingredient::Rescue)) drawn.set(Ingredient::RescueAmidFaults, false);
   if (random.one_in(2)) drawn.set(Ingredient::Mirrors, false);
+}
+
+}  // namespace
+
+std::uint64_t Shape::any_disk_size(SimRandom& random) const {
+  constexpr std::array<std::uint64_t, 10> kUnits{1, 1, 1, 2, 2, 2, 3, 4, 5, 8};
+  return disk_unit == 0 ? Cluster::Seat::kLargeDisk : disk_unit * kUnits.at(random.below(kUnits.size()));
+}
+
+std::uint32_t Shape::any_stripe_blocks(SimRandom& random) const {
+  if (!has(Ingredient::Stripes)) return 1;
+  return 2U << random.below(random.one_in(3) ? 15 : 4);
+}
+
+std::string Shape::describe() const {
+  std::string text;
+  for (std::size_t i = 0; i < seats.size(); ++i) {
+    if (i > 0) text += seats[i].host == seats[i - 1].host ? "+" : " ";
+    text += std::to_string(disk_unit == 0 ? 1 : seats[i].disk_size / disk_unit);
+  }
+  return fmt::format("{}disks {}{}, {} copies, write minimum {}", is_installed ? "installed, " : "", text,
+                     is_full ? fmt::format(" {} % full", full_percent) : "", redundancy.copy_count,
+                     redundancy.write_min);
+}
+
+Shape original_shape_of(std::uint64_t seed) {
+  SimRandom random(~seed);
+  Shape shape = any_cluster(random);
+  draw_ingredients(shape, random);
   return shape;
 }
+
+Shape installed_shape_of(std::uint64_t seed) {
+  SimRandom random(~seed);
+  Shape shape = any_installed_cluster(random);
+  draw_ingredients(shape, random);
+  using enum Ingredient;
+  for (const Ingredient installed : {Trash, Stripes, NoAudit}) shape.drawn.set(installed);
+  // Format version 17 has no stripes.
+  for (const Ingredient excluded : {ShortTrash, UpgradeFrom17, LateFinish}) shape.drawn.set(excluded, false);
+  return shape;
+}
+
+Shape shape_of(std::uint64_t seed) { return seed / 100 % 2 == 1 ? installed_shape_of(seed) : original_shape_of(seed); }
 
 }  // namespace mendfs::sim

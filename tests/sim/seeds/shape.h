@@ -16,8 +16,12 @@ struct Shape {
   Cluster::Redundancy redundancy;
   /// Each disk has 1 to 8 times this size. Zero: all are so large that it does not matter.
   std::uint64_t disk_unit = 0;
-  /// It is filled to 85 % before its users come.
+  /// It is filled before its users come.
   bool is_full = false;
+  /// The part of its capacity that it is filled to.
+  std::uint64_t full_percent = 85;
+  /// It begins with the settings of `mend init` and `mend join`, and its files have several owners.
+  bool is_installed = false;
   /// See base/page_size.h.
   std::uint64_t page_size = UINT64_MAX;
 
@@ -32,9 +36,13 @@ struct Shape {
   std::string describe() const;
 };
 
-/// Three of eight have one host. Of the others, half have disks of several sizes, half of those are full, and every
-/// sixth has more dataservers than one ring has columns. A seed has a quarter, half or three quarters of the
-/// ingredients.
+/// The two kinds of shapes alternate by hundreds: the seeds 0 to 99 have the original layout, 100 to 199 are installed
+/// clusters, and so on. A seed has a quarter, half or three quarters of the ingredients.
 Shape shape_of(std::uint64_t seed);
+/// Three of eight have one host. Of the others, half have disks of several sizes, half of those are full, and every
+/// sixth has more dataservers than one ring has columns.
+Shape original_shape_of(std::uint64_t seed);
+/// Five of eight have three hosts with two disks each, and the others have one to five hosts. All are 50 to 95 % full.
+Shape installed_shape_of(std::uint64_t seed);
 
 }  // namespace mendfs::sim

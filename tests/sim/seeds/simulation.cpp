@@ -19,6 +19,7 @@
 #include "tests/sim/cluster/client_program.h"
 #include "tests/sim/cluster/copy_audit.h"
 #include "tests/sim/cluster/deletion_audit.h"
+#include "tests/sim/cluster/installed.h"
 #include "tests/sim/cluster/protocol_watch.h"
 #include "tests/sim/cluster/sums_audit.h"
 #include "tests/sim/cluster/users.h"
@@ -29,6 +30,7 @@
 #include "tests/sim/seeds/mirrorer.h"
 #include "tests/sim/seeds/outgrown_spare.h"
 #include "tests/sim/seeds/restore_drill.h"
+#include "tests/sim/seeds/routine_drill.h"
 #include "tests/sim/seeds/snapshotter.h"
 #include "tests/sim/seeds/undoer.h"
 
@@ -42,9 +44,11 @@ constexpr int kLongRunFactor = 4;
 constexpr auto kAuditSpeaksWithin = 30s;
 /// So long the operator watches a migration on full disks before more files are deleted.
 constexpr auto kRoomMadeEvery = 15s;
+/// A nearly full disk excuses the layers of a file only when their merge has had this much time.
+constexpr auto kMergesAwaitedIfFull = 30s;
 
-/// So full is a cluster that is full, of what its disks can hold.
-constexpr std::uint64_t kFullPercent = 85;
+/// The operator frees this many percent of the capacity at a time.
+constexpr std::uint64_t kRoomStep = 21;
 constexpr std::size_t kFilesAddedAtEnd = 3;
 
 /// While it lives, the product's pages and hours are as short as the seed says.
@@ -71,16 +75,17 @@ class Run {
         limits_(shape_),
         world_(seed),
         cluster_(world_, shape_.seats, shape_.member_count, shape_.redundancy),
-        ballast_(cluster_),
+        ballast_(cluster_, first_uid(), shape_.is_installed ? RoutineDrill::kUserCount : 1),
         watch_(cluster_, journal_),
         users_(cluster_, journal_),
         faults_(shape_, cluster_, users_, journal_, world_.random().next()),
         drill_(shape_, cluster_, journal_, world_.random().next()),
         has_sharers_(shape_.has(Ingredient::SharedWrites)),
         has_lockers_(shape_.has(Ingredient::Locks)) {
+    if (shape_.is_installed) cluster_.found_on_first_host();
     if (shape_.has(Ingredient::Trash))
       undoer_.emplace(cluster_, journal_,
-                      Undoer::Options{.kept_elsewhere = shape_.has(Ingredient::ShortTrash) ? 4s : 24h,
+                      Undoer::Options{.kept_elsewhere = shape_.has(Ingredient::ShortTrash) ? 4s : installed().trash,
                                       .has_versions = shape_.has(Ingredient::Versions),
                                       .has_quota = shape_.has(Ingredient::Quotas)});
     const auto may_have = [this](const std::string& path, const std::string& bytes) {
@@ -116,12 +121,15 @@ class Run {
     cluster_.start_all();
     const DiskWatch disks(cluster_, journal_);
     begin_settling();
-    if (shape_.has(Ingredient::Stripes) || shape_.has(Ingredient::NoAudit)) {
+    if (shape_.is_installed) {
+      begin_as_installed();
+    } else if (shape_.has(Ingredient::Stripes) || shape_.has(Ingredient::NoAudit)) {
       perform("making the filesystem", &Run::only_mount);
       faults_.set_first();
     }
     if (undoer_) perform("setting a trash", &Run::prepare_undoer);
     if (shape_.is_full) perform("filling the disks", &Run::fill);
+    if (!journal_.failure.empty()) return report();
     start_users();
     if (!first_mounted_at_) first_mounted_at_ = world_.now();
     // The ring is made in peace: making it needs every server at once.
@@ -129,9 +137,9 @@ class Run {
     for (int tries = 0; shape_.is_full && tries < 6 && !world_.run_until(is_made, 10s); ++tries)
       perform("making room to begin", &Run::make_room);
     // runbook.md, "A disk is full": "Writes to files with blocks on it fail with ENOSPC". "Delete files."
-    while (!world_.run_until(is_made, 60s) && shape_.is_full && full_percent_ > kFullPercent / 4 &&
+    while (!world_.run_until(is_made, 60s) && shape_.is_full && full_percent_ > kRoomStep &&
            journal_.excuse(has_full_disk(), "users wait for a full dataserver")) {
-      full_percent_ -= kFullPercent / 4;
+      full_percent_ -= kRoomStep;
       perform("making more room to begin", &Run::make_room);
     }
     if (!is_made()) journal_.fail("the users cannot make their first files: " + describe());
@@ -155,11 +163,17 @@ class Run {
     if (journal_.excuse(have_both_copies_failed(), "a damaged replica restarted after the other was replaced"))
       journal_.failure.clear();
     if (!journal_.failure.empty()) journal_.failure += "\nThe servers now: " + diagnose();
+    return report();
+  }
+
+ private:
+  Outcome report() {
     Outcome outcome{journal_.failure, world_.trace(), summary(), journal_.shared.reads, journal_.excused, met(), {}};
     outcome.checked = {{"locks", journal_.locked.grants},
                        {"locks that a mount granted by itself", journal_.locked.granted_here},
                        {"recalls", journal_.locked.recalls},
                        {"clones", journal_.clones}};
+    outcome.checked.merge(routine_checked_);
     if (undoer_) outcome.checked["files restored from the trash"] = undoer_->restored_count();
     if (snapshotter_) outcome.checked["files read in snapshots"] = snapshotter_->read_count();
     if (mirrorer_) outcome.checked["trees of mirrors and rollbacks"] = mirrorer_->compared_count();
@@ -182,10 +196,46 @@ class Run {
     return outcome;
   }
 
- private:
   /// A fault has ended, or somebody has given a command.
   void begin_settling() { deadline_ = world_.now() + kSettlesWithin; }
   Duration patience() const { return deadline_ - world_.now(); }
+
+  InstalledSettings installed() const { return installed_settings(shape_.host_count()); }
+  std::uint32_t first_uid() const { return shape_.is_installed ? RoutineDrill::kAdministrator : 0; }
+
+  /// The faults begin later, so the routine drill needs no excuses.
+  void begin_as_installed() {
+    const NetworkFaults faults = std::exchange(world_.network().faults(), {});
+    perform("the installation", &Run::install_cluster);
+    RoutineDrill routine(cluster_);
+    const auto step = [this](const std::function<std::string()>& check) {
+      if (journal_.failure.empty()) note(check());
+      begin_settling();
+    };
+    const std::vector<std::size_t> hosts = cluster_.hosts();
+    SimRandom& random = world_.random();
+    const auto any_host = [&] { return hosts[random.below(hosts.size())]; };
+    step([&] { return routine.prepare(); });
+    step([&] { return routine.meddle(RoutineDrill::kAdministrator + 1); });
+    perform("filling the disks", &Run::fill);
+    step([&] { return routine.delete_files(); });
+    const std::vector<std::size_t> rebooted = random.one_in(4) ? hosts : std::vector{any_host()};
+    step([&] { return routine.reboot(rebooted, random.between(2, 20) * 1s); });
+    // Repairs begin only after ten minutes, which take as long to simulate as the rest of a seed.
+    const bool is_long = hosts.size() > shape_.redundancy.write_min && random.one_in(8);
+    const Duration outage = is_long ? shape_.redundancy.replace_after + 1min : Duration(10s);
+    step([&] { return routine.switch_off(any_host(), outage); });
+    step([&] { return routine.write_what_fits(); });
+    step([&] { return routine.clear(); });
+    routine_checked_ = routine.checked();
+    world_.network().faults() = faults;
+  }
+
+  Task<void> install_cluster(Env& env, client::Filesystem& filesystem) {
+    note(co_await install(env, cluster_, filesystem));
+    // `mend join` says that a host may be switched off once all copies are made.
+    while (!cluster_.healthy() || !find_shared_host(cluster_.placement()).empty()) co_await sleep_for(env.loop, 500ms);
+  }
 
   std::vector<std::string> snapshot_folders() const {
     std::vector<std::string> folders;
@@ -198,6 +248,8 @@ class Run {
   void start_users() {
     WorkerOptions options;
     options.operation_count = static_cast<std::uint32_t>(world_.random().between(60, 120));
+    if (shape_.is_installed) options.block_size = installed().block_size;
+    options.uid = first_uid();
     options.unlinks = shape_.has(Ingredient::OpenUnlinked);
     options.clones = shape_.has(Ingredient::Clones);
     options.punches = shape_.has(Ingredient::Holes);
@@ -378,11 +430,11 @@ class Run {
       const bool is_waiting =
           world_.now() >= room_due &&
           (!journal_.settings.empty() || cluster_.has_too_full_holder() || faults_.is_told_to_make_room());
-      const bool lacks_room = is_waiting && full_percent_ > kFullPercent / 4;
+      const bool lacks_room = is_waiting && full_percent_ > kRoomStep;
       if (world_.now() >= deadline_) {
         journal_.fail("the cluster does not become whole: " + faults_.describe_waiting() + cluster_.describe());
       } else if (shape_.is_full && (lacks_room || cluster_.is_drain_short())) {
-        if (lacks_room) full_percent_ -= kFullPercent / 4;
+        if (lacks_room) full_percent_ -= kRoomStep;
         // backup.md: a restore is accepted "if a disk runs short". Below level 18 a new leader does not know of that.
         drill_.accept_again();
         perform("making room", &Run::make_room);
@@ -471,14 +523,14 @@ class Run {
   }
 
   Task<void> fill(Env& env, client::Filesystem& filesystem) {
-    note(co_await ballast_.fill(env.loop, filesystem, shape_.redundancy.copy_count, kFullPercent, SIZE_MAX));
+    note(co_await ballast_.fill(env.loop, filesystem, shape_.redundancy.copy_count, shape_.full_percent, SIZE_MAX));
   }
 
   /// What the users have added may not fit. Then somebody deletes files.
   Task<void> keep_room(Env& env, client::Filesystem& filesystem) {
     // A damaged segment gives its space back once its blocks are mended, and so they are read.
     if (faults_.has_flipped()) co_await read_ballast(env, filesystem);
-    for (std::uint64_t percent = kFullPercent; !users_.done();) {
+    for (std::uint64_t percent = shape_.full_percent; !users_.done();) {
       co_await delete_snapshots(env, filesystem);
       faults_.switch_off_left();
       faults_.drain_refused();
@@ -507,7 +559,7 @@ class Run {
     co_await delete_snapshots(env, filesystem);
     if (faults_.has_flipped()) co_await read_ballast(env, filesystem);
     note(co_await ballast_.make_room(filesystem, shape_.redundancy.copy_count, full_percent_));
-    if (undoer_ && (cluster_.is_drain_short() || full_percent_ < kFullPercent))
+    if (undoer_ && (cluster_.is_drain_short() || full_percent_ < shape_.full_percent))
       co_await undoer_->empty_trash(filesystem);
     co_await sleep_for(env.loop, 10s);
   }
@@ -661,9 +713,9 @@ class Run {
       if (difference.empty()) break;
       // fault-model.md, "Another copy's disk is full": "The write gets to the other copy when there is space."
       const bool lacks_room = journal_.full_disk_at + 1s > world_.now() &&
-                              journal_.was_holder_full(compared_, world_.now()) && full_percent_ > kFullPercent / 4;
+                              journal_.was_holder_full(compared_, world_.now()) && full_percent_ > kRoomStep;
       if (!journal_.excuse(lacks_room, "a copy waits for space")) continue;
-      full_percent_ -= kFullPercent / 4;
+      full_percent_ -= kRoomStep;
       co_await make_room(env, filesystem);
       // runbook.md, of the space of deleted snapshots: "That comes back within a minute or so".
       for (const Time end = world_.now() + 1min; cluster_.has_used_up_reserve() && world_.now() < end;)
@@ -675,7 +727,7 @@ class Run {
     co_await delete_snapshots(env, filesystem);
     begin_settling();
     const auto copies = static_cast<std::uint32_t>(faults_.kept()->copies);
-    note(co_await ballast_.fill(env.loop, filesystem, copies, kFullPercent, kFilesAddedAtEnd, &journal_));
+    note(co_await ballast_.fill(env.loop, filesystem, copies, shape_.full_percent, kFilesAddedAtEnd, &journal_));
     if (undoer_) co_await undoer_->check(filesystem);
     note(co_await find_wrong_sums(filesystem));
     if (undoer_) co_await undoer_->check_expiry(env.loop, filesystem, deadline_);
@@ -709,7 +761,7 @@ class Run {
     while (must_make_room_for_records()) {
       co_await sleep_for(env.loop, 20s);
       if (!journal_.excuse(cluster_.has_used_up_reserve(), "a census waits for space")) break;
-      full_percent_ -= kFullPercent / 4;
+      full_percent_ -= kRoomStep;
       co_await make_room(env, filesystem);
       begin_settling();
     }
@@ -754,11 +806,12 @@ class Run {
     for (const auto& file : journal_.files)
       if (file->is_cloned) inodes.erase(file->inode);
     InodeNumber truncated = 0;
+    const Time merged_by = env.loop.now() + kMergesAwaitedIfFull;
     while (!inodes.empty() && journal_.failure.empty()) {
       const Result<protocol::Attributes> file = co_await filesystem.get_attributes(*inodes.begin());
       // undo.md: "A merge pauses where that makes a short disk fuller."
       const bool is_done = !file.ok() || file->below.empty() ||
-                           journal_.excuse(journal_.full_disk_at + 2s > env.loop.now() &&
+                           journal_.excuse(env.loop.now() >= merged_by && journal_.full_disk_at + 2s > env.loop.now() &&
                                                journal_.was_holder_full(ranges_of(file->layout), env.loop.now()),
                                            "a file keeps its layers on a full disk");
       // undo.md: after a mount's death "that merge waits for the next truncate".
@@ -802,7 +855,7 @@ class Run {
       co_return rings;
     }
     for (const InodeNumber inode : ballast_.inodes()) inodes.erase(inode);
-    full_percent_ -= kFullPercent / 4;
+    full_percent_ -= kRoomStep;
     co_await make_room(env, filesystem);
     begin_settling();
     inodes.merge(ballast_.inodes());
@@ -810,7 +863,7 @@ class Run {
   }
 
   bool must_make_room_for_records() {
-    return shape_.is_full && full_percent_ > kFullPercent / 4 && cluster_.has_used_up_reserve();
+    return shape_.is_full && full_percent_ > kRoomStep && cluster_.has_used_up_reserve();
   }
 
   /// Half of them first, so that the others are read while their layers are merged. At last no layer is left.
@@ -935,19 +988,22 @@ class Run {
   bool has_lockers_;                // mounts that lock the same file
   std::set<InodeNumber> lost_;      // these may become orphans
   Ranges compared_;                 // of the file whose copies were compared last
+  std::map<std::string, std::uint64_t> routine_checked_;
   std::optional<Time> first_mounted_at_;
   Time deadline_{};  // see kSettlesWithin
-  std::uint64_t full_percent_ = kFullPercent;
+  std::uint64_t full_percent_ = shape_.full_percent;
   bool has_grown_ = false;         // the disks
   std::set<Slot> relieved_slots_;  // Each disk gets space for its spare file only once.
 };
 
 }  // namespace
 
-Outcome simulate(std::uint64_t seed) { return simulate_before(Ingredient::kCount, seed); }
+Outcome simulate(std::uint64_t seed) { return Run(seed, shape_of(seed)).execute(); }
+
+Outcome simulate_original(std::uint64_t seed) { return simulate_before(Ingredient::kCount, seed); }
 
 Outcome simulate_before(Ingredient end, std::uint64_t seed) {
-  Shape shape = shape_of(seed);
+  Shape shape = original_shape_of(seed);
   for (auto i = static_cast<std::size_t>(end); i < kIngredientCount; ++i)
     shape.drawn.set(static_cast<Ingredient>(i), false);
   Run run(seed, std::move(shape));
