@@ -143,15 +143,9 @@ void HealthMethods::add_to(rpc::MethodTable& methods) {
                .handler = [this](Parameters parameters) { return loss(std::move(parameters)); }});
 }
 
-/// During the undo window of a restore the trash may not give its space back.
-Result<double> HealthMethods::purgeable_part(const DiskUse& disks) const {
-  if (gate_.is_closed()) return 0.0;
-  return part_in_trash(leading_.names, disks);
-}
-
 Result<void> HealthMethods::gather_space(const RingState& ring, Health& health) const {
   const DiskUse disks(ring, *leading_.map.watch());
-  MENDFS_TRY(const double trash_part, purgeable_part(disks));
+  MENDFS_TRY(const double trash_part, part_in_trash(leading_.names, gate_, disks));
   for (Health::Dataserver& server : health.dataservers) {
     const double used = disks.used(server.slot);
     server.trash_bytes = static_cast<std::uint64_t>(used * trash_part);
@@ -175,7 +169,7 @@ std::uint64_t HealthMethods::drain_space_missing(const RingState& ring) const {
   // Nobody knows what a dataserver that is away could take, and its absence is a finding of its own.
   const auto is_known = [&](Slot slot) { return ring.leaving.contains(slot) || watch.view(slot).reachable; };
   if (!std::ranges::all_of(ring.holders(), is_known)) return 0;
-  const Result<double> trash_part = purgeable_part(DiskUse(ring, watch));
+  const Result<double> trash_part = part_in_trash(leading_.names, gate_, DiskUse(ring, watch));
   const std::optional<std::uint64_t> missing =
       space_missing(plan_, ring, watch, leading_.loop.now(), trash_part.ok() ? *trash_part : 0);
   return missing ? ((*missing >> 20) + 1) << 20 : 0;

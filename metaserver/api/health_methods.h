@@ -56,7 +56,6 @@ class HealthMethods {
   Task<Result<rpc::Value>> loss(Parameters parameters);
 
   Result<Health> gather();
-  Result<double> purgeable_part(const DiskUse& disks) const;
   Result<void> gather_space(const RingState& ring, Health& health) const;
   Task<Result<void>> list_page(TreeWalk* walk, std::vector<answers::DamagedFile>* listed);
 

@@ -73,9 +73,10 @@ RedundancyKeeper::Wanted inherited(const StorageSetting& own, const std::vector<
 
 }  // namespace
 
-Follower::Follower(Leading& leading, HeldBytes& held, SpaceMeter& space, SessionKeeper& sessions,
-                   RedundancyKeeper& redundancy, FileMover& mover)
+Follower::Follower(Leading& leading, const RestoreGate& gate, HeldBytes& held, SpaceMeter& space,
+                   SessionKeeper& sessions, RedundancyKeeper& redundancy, FileMover& mover)
     : leading_(leading),
+      gate_(gate),
       held_(held),
       space_(space),
       sessions_(sessions),
@@ -106,30 +107,32 @@ Task<Result<Progress>> Follower::step() {
     after = folders.rbegin()->first;
   }
   progress.add(co_await follow_moved_files());
-  progress.has_more = progress.has_more || searched_up_to_.has_value();
+  progress.has_more = progress.has_more || (searched_up_to_.has_value() && !is_list_of_moved_full());
   if (!progress.has_more) co_await mover_.rest();
   co_return progress;
 }
 
 void Follower::raise_copies(InodeNumber file) {
-  std::map<InodeNumber, Waiting>& files = folders_[kMovedFiles].files;
-  if (files.size() < page_size(kMovedFilesListedMax))
-    files.try_emplace(file);
-  else
+  if (is_list_of_moved_full())
     is_search_due_ = true;
+  else
+    folders_[kMovedFiles].files.try_emplace(file);
 }
+
+bool Follower::is_list_of_moved_full() { return folders_[kMovedFiles].files.size() >= page_size(kMovedFilesListedMax); }
 
 void Follower::exempt(InodeNumber folder, InodeNumber inode) {
   const Result<Folders> next = leading_.names.following(folder - 1, 1);
-  if (next.ok() && next->contains(folder)) exempt_[folder][inode] = leading_.names.applied_index();
+  if (next.ok() && next->contains(folder)) exempt_[folder][inode] = next->at(folder).before.size();
 }
 
-/// An exemption ends when the folder is set again.
+/// An exemption ends when an administrator sets the folder again, which adds to its former settings. A restore from
+/// the trash also restarts the migration, but any user can cause that.
 bool Follower::is_exempt(InodeNumber folder, InodeNumber inode) {
   const auto inodes = exempt_.find(folder);
   if (inodes == exempt_.end() || !inodes->second.contains(inode)) return false;
   const Result<Folders> next = leading_.names.following(folder - 1, 1);
-  return !next.ok() || !next->contains(folder) || next->at(folder).since <= inodes->second.at(inode);
+  return !next.ok() || !next->contains(folder) || next->at(folder).before.size() <= inodes->second.at(inode);
 }
 
 Task<Result<bool>> Follower::follow_moved_files() {
@@ -164,7 +167,7 @@ Task<Result<void>> Follower::search_moved_files() {
     return is_candidate(file) && strongest_parent(file.inode).ok();
   };
   for (const Time end = leading_.loop.now() + kFollowEvery; copies > 0;) {
-    if (leading_.loop.now() >= end) co_return Result<void>();
+    if (leading_.loop.now() >= end || is_list_of_moved_full()) co_return Result<void>();
     co_await turn_for_long(leading_.loop);
     MENDFS_CO_TRY(const InodePage page, co_await leading_.names.without_blocking(read_page, read_parents));
     for (const protocol::Attributes& file : page)
@@ -263,6 +266,10 @@ Task<Result<void>> Follower::follow_as_folder(InodeNumber parent, InodeNumber fo
   if (!present.ok() || is_exempt(parent, folder)) co_return Result<void>();
   MENDFS_CO_TRY(const StorageSetting wanted, redundancy_.of(parent));
   const RedundancyKeeper::Wanted as_parent = inherited(*present, before, wanted);
+  // Setting a folder to the values that it has already would lower the files in it that have more copies.
+  const bool is_same = !as_parent.stripe_size && !as_parent.audit &&
+                       static_cast<const Redundancy&>(*present) == static_cast<const Redundancy&>(wanted);
+  if (is_same && !folders_[parent].may_weaken) co_return Result<void>();
   if (as_parent.copy_count || as_parent.stripe_size || as_parent.audit)
     MENDFS_CO_TRY_VOID(co_await redundancy_.set(folder, as_parent));
   co_return Result<void>();
@@ -277,7 +284,7 @@ std::optional<InodeNumber> Follower::model_for(InodeNumber folder, InodeNumber i
   const Result<InodeNumber> strongest = strongest_parent(inode);
   const Result<StorageSetting> best = strongest.ok() ? redundancy_.of(*strongest) : own;
   if (!best.ok()) return std::nullopt;
-  const bool is_overruled = best->copy_count > own->copy_count;
+  const bool is_overruled = folder == kMovedFiles ? best->copy_count > own->copy_count : is_weaker(*own, *best);
   if (folder == kMovedFiles && !is_overruled) return std::nullopt;
   const StorageSetting& wanted = is_overruled ? *best : *own;
   if (wanted == *present) return std::nullopt;
@@ -285,15 +292,15 @@ std::optional<InodeNumber> Follower::model_for(InodeNumber folder, InodeNumber i
   return is_overruled ? *strongest : folder;
 }
 
-/// Of the folders in which the file has a name, returns one with the most copies.
+/// Of the folders in which the file has a name, returns one with the most copies and the highest write minimum.
 Result<InodeNumber> Follower::strongest_parent(InodeNumber inode) {
   MENDFS_TRY(const std::set<InodeNumber> parents, leading_.names.parents(inode));
   Result<InodeNumber> strongest = Error{ErrorCode::NotFound, "the file is in no folder"};
-  std::uint32_t most = 0;
+  std::optional<StorageSetting> best;
   for (const InodeNumber parent : parents) {
     MENDFS_TRY(const StorageSetting setting, redundancy_.of(parent));
-    if (setting.copy_count <= most) continue;
-    most = setting.copy_count;
+    if (best && !is_weaker(*best, setting)) continue;
+    best = setting;
     strongest = parent;
   }
   return strongest;
@@ -376,7 +383,11 @@ Task<Result<void>> Follower::give_setting(InodeNumber folder, InodeNumber inode,
 Task<Result<void>> Follower::move(InodeNumber folder, InodeNumber inode) {
   // Nothing: a copy of this size has no room.
   const auto choose_ring = [this, folder, inode](std::uint64_t size) -> Result<std::optional<RingNumber>> {
-    MENDFS_TRY(const std::optional<Space> space, space_.measure());
+    MENDFS_TRY(std::optional<Space> space, space_.measure());
+    // Users can still write where the trash lies. Otherwise the move of one small file would purge 5 % of all disks.
+    if (space && !gate_.is_closed()) {
+      MENDFS_TRY(space, without_trash(leading_.names, *space));
+    }
     const std::uint64_t needed = size + moving_size_ - moving_.at(inode);
     if (space && space->free < needed + (space->free + space->used) / kSpaceKeptFree)
       return std::optional<RingNumber>();
@@ -393,7 +404,8 @@ Task<Result<void>> Follower::move(InodeNumber folder, InodeNumber inode) {
   if (!chosen) {
     MENDFS_CO_TRY(const std::uint64_t used, co_await mover_.used_size(file));
     MENDFS_CO_TRY(chosen, choose_ring(used));
-    if (!chosen) MENDFS_CO_TRY_VOID(request_room_to_migrate(leading_, space_, folder, used, kSpaceKeptFree));
+    if (!chosen && !gate_.is_closed())
+      MENDFS_CO_TRY_VOID(request_room_to_migrate(leading_, space_, folder, used, kSpaceKeptFree));
   }
   if (!chosen) co_return Error{ErrorCode::NoSpace, "the dataservers have no space for one more copy of it"};
   MENDFS_CO_TRY(const StorageSetting wanted, redundancy_.of(folder));

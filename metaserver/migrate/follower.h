@@ -18,6 +18,7 @@
 #include "env/places.h"
 #include "env/task.h"
 #include "metaserver/cluster/leading.h"
+#include "metaserver/commit/restore_gate.h"
 #include "metaserver/migrate/file_mover.h"
 #include "metaserver/placement/redundancy.h"
 #include "metaserver/placement/space_meter.h"
@@ -28,8 +29,8 @@ namespace mendfs::metaserver {
 
 class Follower {
  public:
-  Follower(Leading& leading, HeldBytes& held, SpaceMeter& space, SessionKeeper& sessions, RedundancyKeeper& redundancy,
-           FileMover& mover);
+  Follower(Leading& leading, const RestoreGate& gate, HeldBytes& held, SpaceMeter& space, SessionKeeper& sessions,
+           RedundancyKeeper& redundancy, FileMover& mover);
 
   /// Once clients may ask: it is one of them.
   void start() { scope_.spawn(begin()); }
@@ -80,6 +81,7 @@ class Follower {
   Task<Result<void>> follow_as_folder(InodeNumber parent, InodeNumber folder, std::vector<StorageSetting> before);
   Task<Result<bool>> follow_moved_files();
   Task<Result<void>> search_moved_files();
+  bool is_list_of_moved_full();
   Task<void> retry_files(InodeNumber folder);
   bool is_waiting(InodeNumber folder, InodeNumber inode) const;
   bool is_waiting_in_parent(InodeNumber inode);
@@ -99,6 +101,7 @@ class Follower {
   Task<Result<void>> until_safe();
 
   Leading& leading_;
+  const RestoreGate& gate_;
   HeldBytes& held_;
   SpaceMeter& space_;
   SessionKeeper& sessions_;
@@ -107,8 +110,8 @@ class Follower {
   std::map<InodeNumber, Folder> folders_;        // those that are being gone through, or have files that wait
   std::map<InodeNumber, std::uint64_t> moving_;  // files, with their sizes
   std::uint64_t moving_size_ = 0;
-  /// By folder: the inodes of exempt(), each with the log index of its move.
-  std::map<InodeNumber, std::map<InodeNumber, std::uint64_t>> exempt_;
+  /// By folder: the inodes of exempt(), each with the number of former settings that the folder had then.
+  std::map<InodeNumber, std::map<InodeNumber, std::size_t>> exempt_;
   std::optional<InodeNumber> searched_up_to_;  // set while the search for moved files is under way
   bool is_search_due_ = true;                  // some moved files may be missing from `folders_`
   bool has_begun_ = false;

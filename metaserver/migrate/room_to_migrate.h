@@ -6,6 +6,7 @@
 #include <optional>
 
 #include "metaserver/cluster/leading.h"
+#include "metaserver/placement/pool_plan.h"
 #include "metaserver/placement/ring_design.h"
 #include "metaserver/placement/space_meter.h"
 
@@ -31,7 +32,7 @@ inline Result<void> request_room_to_migrate(Leading& leading, SpaceMeter& meter,
   constexpr double kSlack = 1.125;
   for (const Slot slot : disks.members()) {
     const double share = std::max(bytes * copies / width, bytes * disks.size(slot) / static_cast<double>(total));
-    meter.request_room(slot, {share * kSlack, kSlack / static_cast<double>(kept_one_in)}, leading.loop.now());
+    meter.request_room(slot, {share * kSlack, kPartKeptByMigration}, leading.loop.now());
   }
   return {};
 }

@@ -16,8 +16,6 @@ namespace {
 constexpr double kStepsOfADisk = 512;
 /// Smaller changes of the weights, as a part of their sum, are not worth an entry of the log.
 constexpr std::int64_t kWeightChangeMin = 32;
-/// The migration of a file leaves this part of each disk free.
-constexpr double kPartKeptByMigration = 1.0 / 32;
 constexpr auto kShrinkPauseMin = std::chrono::seconds(1);
 constexpr auto kShrinkPauseMax = std::chrono::hours(24);
 

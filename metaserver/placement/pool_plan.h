@@ -36,6 +36,9 @@ struct PoolState {
 std::vector<NewRing> first_pool(const PlanOptions& options, const Redundancy& setting,
                                 const std::vector<protocol::ReserveReply>& servers);
 
+/// The migration of a file leaves this part of each disk free.
+constexpr double kPartKeptByMigration = 1.0 / 32;
+
 /// Chooses by weight a ring of the pool whose disks have room for a file of this size. Returns nothing if there is
 /// none.
 std::optional<RingNumber> ring_with_room(const PoolRecord& pool, const HolderTable& lists, const DiskUse& disks,

@@ -235,7 +235,7 @@ Result<void> ServerKeeper::check_space(const SetManyLeaving& command) {
     ring.leaving[server.slot] = {.heir = server.heir};
   }
   const RingWatch& watch = *leading_.map.watch();
-  MENDFS_TRY(const double trash_part, part_in_trash(leading_.names, DiskUse(ring, watch)));
+  MENDFS_TRY(const double trash_part, part_in_trash(leading_.names, gate_, DiskUse(ring, watch)));
   const std::optional<std::uint64_t> missing = space_missing(options_, ring, watch, leading_.loop.now(), trash_part);
   if (!missing) return {};
   const auto is_unheard = [&](const SetLeaving& server) { return !watch.view(server.slot).last; };

@@ -9,6 +9,7 @@
 #include "env/task.h"
 #include "metaserver/cluster/heartbeats.h"
 #include "metaserver/cluster/leading.h"
+#include "metaserver/commit/restore_gate.h"
 #include "metaserver/placement/pool_keeper.h"
 
 namespace mendfs::metaserver {
@@ -17,9 +18,14 @@ class ServerKeeper {
  public:
   /// `copies_mutex`: held by whoever compares the copies of files with the number of dataservers, until what follows is
   /// logged.
-  ServerKeeper(Leading& leading, Heartbeats& heartbeats, PoolKeeper& pools, Mutex& copies_mutex,
-               const PlanOptions& options)
-      : leading_(leading), heartbeats_(heartbeats), pools_(pools), copies_mutex_(copies_mutex), options_(options) {}
+  ServerKeeper(Leading& leading, const RestoreGate& gate, Heartbeats& heartbeats, PoolKeeper& pools,
+               Mutex& copies_mutex, const PlanOptions& options)
+      : leading_(leading),
+        gate_(gate),
+        heartbeats_(heartbeats),
+        pools_(pools),
+        copies_mutex_(copies_mutex),
+        options_(options) {}
 
   /// The dataserver at this address, host:port, joins: new files use it from now on.
   Task<Result<Slot>> add(std::string address);
@@ -42,6 +48,7 @@ class ServerKeeper {
   Result<RingState> state_with(const std::vector<Slot>& slots);
 
   Leading& leading_;
+  const RestoreGate& gate_;
   Heartbeats& heartbeats_;
   PoolKeeper& pools_;
   Mutex& copies_mutex_;

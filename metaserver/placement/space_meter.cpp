@@ -92,7 +92,8 @@ Result<Space> without_trash(Namespace& names, Space space) {
   return space;
 }
 
-Result<double> part_in_trash(Namespace& names, const DiskUse& disks) {
+Result<double> part_in_trash(Namespace& names, const RestoreGate& gate, const DiskUse& disks) {
+  if (gate.is_closed()) return 0.0;
   Space all;
   for (const auto& [range, one_copy] : disks.range_bytes()) all.used += static_cast<std::uint64_t>(one_copy);
   if (all.used == 0) return 0.0;

@@ -7,6 +7,7 @@
 
 #include "metaserver/cluster/cluster_map.h"
 #include "metaserver/cluster/disk_use.h"
+#include "metaserver/commit/restore_gate.h"
 
 namespace mendfs::metaserver {
 
@@ -46,6 +47,7 @@ class SpaceMeter {
 Result<Space> without_trash(Namespace& names, Space space);
 
 /// Returns the part of all stored bytes that belongs to the trash. It serves as the estimate for each disk too.
-Result<double> part_in_trash(Namespace& names, const DiskUse& disks);
+/// During the undo window of a restore the trash cannot be purged, so the part is 0.
+Result<double> part_in_trash(Namespace& names, const RestoreGate& gate, const DiskUse& disks);
 
 }  // namespace mendfs::metaserver

@@ -15,6 +15,8 @@ constexpr double kReservePartMax = 0.2;
 constexpr double kPurgedToPartMax = 1.0 / 8;
 /// Compaction leaves this part of a disk as dead bytes until the disk is all but full.
 constexpr double kDeadPartLeft = 1.0 / 32;
+/// Compaction works that hard only until this part of the disk is free.
+constexpr double kCompactedToPart = 1.0 / 8;
 /// Dead bytes may be spread too thinly to be freed. Writes need this much that is free already.
 constexpr double kWritablePart = 1.0 / 512;
 constexpr double kWritableMax = 1 << 30;
@@ -44,10 +46,15 @@ double lack_of_writes(const DiskUse& use, Slot slot, double dead, double written
 }
 
 /// Returns what the waiting copies lack on the dataserver, or 0. A copy counts only if the trash can make it fit.
-double lack_of_copies(const DiskUse& use, Slot slot, const SpaceWanted::Demand& demand) {
+double lack_of_copies(const DiskUse& use, Slot slot, double dead, const SpaceWanted::Demand& demand) {
+  // On a large disk, compaction needs hours to free what an earlier purge has left as dead bytes. Unless those count
+  // as free, the same lack is purged again and again.
+  const double size = use.size(slot);
+  const double free_soon = std::min(use.free_now(slot) + dead - size * kDeadPartLeft, size * kCompactedToPart);
+  const double coming = std::max(free_soon - use.free(slot), 0.0);
   double most = 0;
   for (auto [request, end] = demand.requests.equal_range(slot); request != end; ++request) {
-    const double lack = use.lack(slot, request->second);
+    const double lack = use.lack(slot, request->second) - coming;
     const double in_trash = (use.used(slot) + request->second.bytes) * demand.trash_part * kTrashUnevenness;
     if (lack <= in_trash) most = std::max(most, lack);
   }
@@ -65,7 +72,7 @@ SpaceWanted::SpaceWanted(const DiskUse& use, const RingWatch& watch, const Deman
     const auto written = demand.written.find(slot);
     const double lack = std::max(
         lack_of_writes(use, slot, dead, written == demand.written.end() ? 0 : written->second, demand.largest_write),
-        lack_of_copies(use, slot, demand));
+        lack_of_copies(use, slot, dead, demand));
     if (use.free(slot) < std::max(kFullBelowBytes, writable_min(use.size(slot), demand.largest_write)))
       full_.insert(slot);
     if (lack <= 0) continue;

@@ -195,7 +195,7 @@ Result<SpaceWanted> TrashKeeper::space_wanted(const RingState& ring) {
   demand.largest_write = static_cast<double>(plan_.largest_write);
   demand.requests.merge(space_.room_requests(now));
   if (!demand.requests.empty()) {
-    MENDFS_TRY(demand.trash_part, part_in_trash(leading_.names, use));
+    MENDFS_TRY(demand.trash_part, part_in_trash(leading_.names, gate_, use));
   }
   SpaceWanted wanted(use, *leading_.map.watch(), demand);
   if (wanted.lacking().empty()) end_doubt();

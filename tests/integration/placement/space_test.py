@@ -88,6 +88,24 @@ class Space(Machines):
         self.assertGreater(self.trash()["entries"], 10)
         self.assert_intact(files[::10], FILE_SIZE)
 
+    def test_the_move_of_a_small_file_purges_nothing(self):
+        self.install(hosts=("h1", "h2", "h3"))
+        (self.mnt / "scratch").mkdir()
+        self.mend("set", "--copies", "2", "/scratch")
+        (self.mnt / "scratch" / "note").write_bytes(b"note")
+        self.store("old", 0.9)
+        # Less free space than a migration leaves to users, but more than it leaves on each disk.
+        for number in range(1000):
+            if shutil.disk_usage(self.mnt).free < 0.048 * self.capacity:
+                break
+            self.store(f"old/{number}", 1.01 * FILE_SIZE / self.capacity)
+            eventually(lambda: shutil.disk_usage(self.mnt).used >= self.file_count * FILE_SIZE, "df shows the file")
+        shutil.rmtree(self.mnt / "old")
+        (self.mnt / "scratch" / "note").rename(self.mnt / "note")
+        eventually(lambda: self.system.metaserver.rpc.ns.set_redundancy("/note", 0, 0, 0)["copies"] == 3,
+                   "the file is migrated", LONG_DEADLINE)
+        self.assertEqual(self.trash()["events"], [])
+
     def test_the_trash_makes_room_for_a_migration(self):
         self.install(hosts=("h1", "h2", "h3"))
         (self.mnt / "data").mkdir()

@@ -136,6 +136,27 @@ TEST_CASE_METHOD(FollowerFixture, "a move never lowers copies, but setting the f
   CHECK(copies_of(moved[0]) == 1);
 }
 
+TEST_CASE_METHOD(FollowerFixture, "a change of the audit lowers no file in a subfolder", "[follower]") {
+  const auto set_audit_off = [&](const std::string& path) {
+    REQUIRE(cluster->call_by_hand("ns.set_redundancy", {path, 0, 0, 0, 0, false}).ok());
+    REQUIRE(has_followed("/"));
+  };
+  const InodeNumber sub = folder(folder_with("one", 1), "sub");
+  set_audit_off("/one/sub");
+  const InodeNumber moved = file(kRootInode, "f");
+  move(kRootInode, "f", sub);
+  set_audit_off("/one");
+  CHECK(copies_of(moved) == 2);
+}
+
+TEST_CASE_METHOD(FollowerFixture, "a hard link keeps the higher write minimum", "[follower]") {
+  const InodeNumber shared = file(folder(kRootInode, "lowered"), "f");
+  link(shared, kRootInode, "f");
+  REQUIRE(cluster->call_by_hand("ns.set_redundancy", {"/lowered", 2, 1, 0}).ok());
+  REQUIRE(has_followed("/"));
+  CHECK(rpc::number(set("/f", 0), "write_min") == 2);
+}
+
 TEST_CASE_METHOD(FollowerFixture, "a moved folder gets more copies, and its files lose none", "[follower]") {
   const InodeNumber one = folder_with("one", 1);
   const InodeNumber three = folder_with("three", 3);

@@ -91,6 +91,14 @@ TEST_CASE_METHOD(LargeDisks, "a waiting copy purges the trash only if that makes
   CHECK(lack(0, demand) == 0);
 }
 
+TEST_CASE_METHOD(LargeDisks, "a waiting copy does not purge again what compaction is about to free", "[trash]") {
+  const SpaceWanted::Demand demand{.requests = {{0, {.bytes = 4 * kPercent, .part_kept = 0.03}}}, .trash_part = 0.2};
+  fill(94, 4);
+  CHECK(lack(0, demand) == Approx(4.125));
+  fill(94 - 4.2, 4 + 4.2);
+  CHECK(lack(0, demand) == 0);
+}
+
 TEST_CASE_METHOD(LargeDisks, "recent writes are those of about the last minute", "[trash]") {
   RecentWrites recent;
   Time now{std::chrono::hours(1)};
