@@ -13,8 +13,11 @@ constexpr auto kDisksLookEvery = 500ms;
 constexpr std::size_t kLooksUnknown = 8;
 
 /// Another holder may need more for the same range, as long as its disk is too full to record a deletion.
-Placement as_stored_in(store::BlockStore* store, Placement placement) {
+Placement as_stored_in(store::BlockStore* store, Slot slot, Placement placement) {
   if (store == nullptr) return placement;
+  // The size of a range counts each short block as a whole one, although the disk holds only the block's bytes.
+  if (const Result<store::StoreSpace> space = store->space(); space.ok() && placement.disks.contains(slot))
+    placement.disks[slot].room += space->run_bytes - std::min(space->run_bytes, space->stored_bytes);
   for (const store::RangeState& state : store->superblock().ranges)
     if (state.complete && !state.behind)
       placement.bytes[state.range] = std::min(placement.bytes[state.range], store->run_bytes(state.range));
@@ -88,7 +91,7 @@ void DiskWatch::look() {
       // One that comes back has its copy still.
       if (!held_.emplace(range, holder.slot).second) continue;
       const std::string overfull =
-          find_overfull_disk(as_stored_in(cluster_.store(holder.slot), placement), holder.slot, range);
+          find_overfull_disk(as_stored_in(cluster_.store(holder.slot), holder.slot, placement), holder.slot, range);
       if (!overfull.empty()) journal_.fail(overfull);
     }
 }
