@@ -131,7 +131,8 @@ TEST_CASE_METHOD(CompactedStores, "the others serve while a dataserver builds it
   CHECK(world.run_until([&] { return cluster.healthy(); }, 60s));
 }
 
-// fault-model.md: "That mount's next fsync of its earlier writes may return EIO although the bytes are there."
+// specification/faults.md: "An fsync that fails although the bytes are there: [...] The last replica that is up to date
+// loses its index, and leaves the placement group before the mount has asked what it kept."
 TEST_CASE("an fsync fails once if the only holder has lost its index and left unasked", "[lost_index]") {
   const bool loses_index = GENERATE(false, true);
   const bool is_asked = GENERATE(false, true);

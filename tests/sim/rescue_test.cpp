@@ -484,7 +484,7 @@ TEST_CASE_METHOD(LostFence, "a dataserver learns a fence whose number it knows f
   REQUIRE(world.run_until([&] { return fence_of(0) == 1; }, 60s));
   const SessionId session = cluster.store(0)->superblock().fenced.back();
 
-  // runbook.md: "So when all are back, take the three steps above".
+  // specification/restore.md: "When all dataservers are back, the administrator must restore the metadata as it is".
   cluster.start(cluster.data(1));
   cluster.meta().kill();
   cluster.meta().disk().put("restore", "-\n");

@@ -65,7 +65,8 @@ class Mount {
   /// The kernel answers at any time, also while the mount stands still.
   void look_into_kernel() {
     const RegisterModel::Moment now = ++tree_.clock;
-    // Until its own change has returned, it may show what was there before (docs/operating/fault-model.md).
+    // specification/faults.md: until its own change has returned, "other programs on that mount can see the old name or
+    // attributes".
     for (const auto& [place, kept] : kernel_.names())
       if (const auto inode = kernel_.find(kernel_.names(), place); inode && !being_changed_.contains(place)) {
         ++tree_.from_kernel;

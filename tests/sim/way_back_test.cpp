@@ -44,7 +44,8 @@ std::string in_short(const std::string& bytes) {
   return text;
 }
 
-/// Below level 18, the dataservers do not hear that a truncate has made a file longer (docs/operating/backup.md).
+/// specification/restore.md: "Zeros at the end of a file are missing if `truncate` or `fallocate` created them below
+/// format version 18". The dataservers do not hear of such a truncate.
 std::string as_restored(std::string bytes) {
   if (newest_level() < 18) bytes.resize(bytes.find_last_not_of('\0') + 1);
   return bytes;
@@ -65,7 +66,7 @@ struct LevelOf {
   std::uint64_t page_size;
 };
 
-/// Empty: none. A file that was merged after the checkpoint gets a new mtime (docs/operating/backup.md).
+/// Empty: none. specification/restore.md: "If its layers were merged, its mtime is the time of the restore."
 std::string difference(const Picture& expected, const Picture& found) {
   std::string lines;
   for (const auto& [path, file] : expected) {
@@ -443,7 +444,7 @@ TEST_CASE_METHOD(Restores, "nor does a write to a file that only the snapshot ha
   CHECK(frozen("tuesday/base") == base);
 }
 
-// backup.md: "what was written in between to a file that now only a snapshot has" becomes an orphan.
+// specification/restore.md: "what was written in between to a file that now only a snapshot has" becomes an orphan.
 TEST_CASE_METHOD(Restores, "the way back leaves an orphan of a write to a file that only a snapshot has",
                  "[way_back]") {
   const bool is_deleted = GENERATE(false, true);
@@ -954,7 +955,8 @@ TEST_CASE_METHOD(Restores, "a restore finds a migrated file although its old dat
   CHECK(in_short(content("file")) == in_short(base));
 }
 
-// backup.md: "If all its dataservers have lost their disks, nobody knows either whether it was migrated".
+// specification/restore.md: "If all dataservers of a file have lost their disks, nobody knows whether the file was
+// migrated or merged either."
 TEST_CASE_METHOD(Restores, "a migrated file counts as deleted if all its dataservers were wiped", "[way_back]") {
   migrate_all(true);
   const Range former = range_at(0, attributes("base").layout.ring);

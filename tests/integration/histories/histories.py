@@ -76,8 +76,8 @@ class Run:
         while len(cluster.mounts) < mounts:
             cluster.mount()
         (cluster.mnt / "names").mkdir()
-        # Of full length: a kernel may learn late that another mount has made a file longer
-        # (docs/operating/fault-model.md).
+        # Of full length: a kernel may learn late that another mount has made a file longer.
+        # specification/faults.md: "A read can then stop where the file ended before another mount extended it".
         (cluster.mnt / "areas").write_bytes(bytes(AREA_COUNT * AREA_SIZE))
         for path in [*UNITS, LOG]:
             (cluster.mnt / path).touch()

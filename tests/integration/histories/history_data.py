@@ -131,8 +131,8 @@ def judge_units(events: list[Event]) -> list[Fault]:
 
 
 def _judged_units(read: Event, changes: list[Event]) -> int:
-    """Not the empty end of a read while its own mount changes the file: a kernel that is told a new size just then
-    ignores it (docs/operating/fault-model.md)."""
+    """Not the empty end of a read while its own mount changes the file.
+    specification/faults.md: "The kernel ignores a new size while a program writes or truncates the file"."""
     if any(change.mount == read.mount and change.begin < read.end and change.end > read.begin for change in changes):
         return max((unit + 1 for unit, value in enumerate(read.answer) if value != EMPTY), default=0)
     return len(read.answer)

@@ -1,7 +1,8 @@
 """Judges the names and modes of a history: which file did each name lead to, and when?
 
-A call that has returned is seen on all mounts. One case is excused (docs/operating/fault-model.md): while a change is
-under way, the kernel of the mount that makes it may show what was there before, for `lag` longer than other mounts.
+A call that has returned is seen on all mounts. One case is excused: while a change is under way, the kernel of the
+mount that makes it may show what was there before, for `lag` longer than other mounts.
+specification/faults.md: "Other programs on that mount can see the old name or attributes for 0.2 s longer".
 """
 
 from bisect import bisect_left, bisect_right
@@ -21,7 +22,8 @@ def parent_of(path: str) -> str:
 class Names:
     """The state is what each path leads to: an inode number, DIRECTORY or None. The root is the path ''.
 
-    A rename of `twins` may also have found that another one had done its work (docs/operating/fault-model.md).
+    A rename of `twins` may also have found that another one had done its work. specification/faults.md does not
+    guarantee "a single winner among mounts that rename a file to the same new name".
     """
 
     def __init__(self, paths: Iterable[str], twins: set[Event]) -> None:
@@ -56,7 +58,7 @@ class Names:
                 return [(parent_of(event.path), None)]
             case ("unlink" | "rmdir"), "ENOENT":
                 return [(event.path, None)]
-            case "rename", "ESTALE":  # it has lost against another mount twice (docs/using/posix.md)
+            case "rename", "ESTALE":  # specification/files.md: "ESTALE if it loses such a race twice"
                 return [(event.path, None)]
             case "rename", "ENOENT":
                 return [(event.path, None), (parent_of(event.other), None)]

@@ -46,7 +46,8 @@ Task<std::string> CopyAudit::compare(protocol::Attributes attributes) {
       for (const auto& [block, one] : *first) {
         const Copy& other = copies.at(block);
         if (one == other) continue;
-        // No read comes by there, so the repair is the scrub's (docs/operating/fault-model.md, "Damaged data").
+        // No read comes by there. specification/faults.md: "A read verifies only the blocks that it returns [...] Each
+        // dataserver therefore scrubs".
         const bool is_unread = block * layout.block_size >= attributes.size && one.version == other.version &&
                                (one.state == protocol::BlockState::Bad || other.state == protocol::BlockState::Bad);
         if (journal_.excuse(is_unread, "a damaged copy lies beyond the end of its file")) continue;
@@ -67,8 +68,8 @@ Task<std::string> CopyAudit::compare(protocol::Attributes attributes) {
   co_return differences;
 }
 
-/// fault-model.md, "The only copy of a write that was never acknowledged is damaged": "The damaged copy stays". If the
-/// write was acknowledged after all, the readers find the older bytes.
+/// specification/faults.md: "The only copy of a write that was never acknowledged is damaged. [...] The damaged copy
+/// stays". If the write was acknowledged after all, the readers find the older bytes.
 bool CopyAudit::is_unacknowledged(const Copy& damaged, const Copy& other) {
   using enum protocol::BlockState;
   return damaged.state == Bad && damaged.version > other.version &&

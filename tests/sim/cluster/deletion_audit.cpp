@@ -38,7 +38,8 @@ Task<std::string> look(Env& env, Cluster& cluster, std::set<InodeNumber> files, 
     if (cluster.store(slot) == nullptr) continue;
     const Result<store::StoreSpace> space = cluster.store(slot)->space();
     if (!space.ok()) co_return space.error().message;
-    // fault-model.md: space comes back at once if "more of its bytes are dead than alive". But only whole segments do.
+    // specification/faults.md: on a busy disk, space comes back later "unless more of the disk's bytes are dead than
+    // alive". But only whole segments come back.
     if (space->stored_bytes > 2 * space->live_bytes + 3 * cluster.seat(slot).reserve_size())
       co_return fmt::format("data{} stores {} bytes for {}", slot, space->stored_bytes, space->live_bytes);
   }

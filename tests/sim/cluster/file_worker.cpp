@@ -12,7 +12,7 @@ namespace {
 
 constexpr std::uint32_t kReadSize = 128 * 1024;
 constexpr std::size_t kClonesMax = 3;  // beside the files of a worker
-/// fault-model.md: "The changes of names in the last 50 ms may be lost if nobody fsync'd them."
+/// specification/faults.md: "Metadata operations of the last 50 ms may be lost if nobody fsync'd them."
 constexpr const char* kMadeBeforePowerCut = "a file is gone that was made just before the metaserver lost power";
 
 }  // namespace
@@ -42,7 +42,8 @@ std::vector<Journal::File*> FileWorker::die(bool all_delivered) {
       file.model.settle_bytes(file.model.mark());
       file.model.change_writer();
       // A power cut of the metaserver may have taken a truncate that made it longer: no data tells of that.
-      // fault-model.md: if bytes lay beyond a gap, "the next writer that is killed" leaves the size that it reported.
+      // specification/faults.md: "If bytes were stored beyond such a gap, and a later writer of that file is killed
+      // too, the file keeps the size that this writer reported last".
       file.size_untold =
           !file.size_in_doubt && !file.growth_in_doubt && !file.model.has_untold_gap() && !file.model.may_have_strays();
     } else if (may_have_given_up(mine)) {
@@ -70,7 +71,8 @@ void FileWorker::begin(std::string what) {
 bool FileWorker::failed(Mine& mine, const char* what, const Error& error, bool is_repeated) {
   mine.file->changing = false;
   mine.fsync_at = Time::max();
-  // fault-model.md: files without a name "use their space for another 24 hours, or until others" need it.
+  // specification/faults.md: "deleted files that it may have had open keep their space for another 24 hours, or until
+  // other writers need that space".
   const bool is_over = loop_.now() >= mine.unlinked_at + kUnlinkedKeptFor || journal_.short_disk_at >= mine.unlinked_at;
   const bool may_be_given_up = mine.removed && is_over && journal_.count_fenced(options_.client) > mine.fenced_before;
   if (error.code == ErrorCode::StaleHandle &&
@@ -88,9 +90,10 @@ bool FileWorker::failed(Mine& mine, const char* what, const Error& error, bool i
     if (is_full) ++journal_.full_disks;
     return true;
   }
-  // fault-model.md: "After a close has reported a loss, the next fsync [...] reports it again".
+  // specification/faults.md: "After a close has reported a loss, the next fsync [...] reports the loss again".
   if (journal_.excuse(is_repeated, "fsync repeats the loss that a close has reported")) return true;
-  // mounting.md: "A loss that was reported at that very moment may be reported again." Also by a write or a close.
+  // specification/files.md: after a crash of the worker, "the same loss may be reported a second time". A write or a
+  // close may report it too.
   const bool is_inherited = error.code == mine.reported && error.message.find("earlier worker") != std::string::npos;
   if (journal_.excuse(mine.may_report_again && is_inherited, "a loss is reported again after the worker has died")) {
     mine.file->model.give_up();
@@ -159,7 +162,7 @@ Task<bool> FileWorker::take_over(Journal::File* file) {
   file->inode = found->inode;
   if (std::exchange(file->may_be_empty, false) && found->size == 0) file->model = FileModel(kBlockSizeDefault);
   if (file->size_untold) file->model.settle(file->model.mark());
-  // fault-model.md: "A size ends before the first byte that did not arrive".
+  // specification/faults.md: "A recovered size ends before the first byte that did not arrive".
   journal_.excuse(!file->size_untold && found->size != file->model.size(), "a dead writer's last size is not found");
   file->size_untold = false;
   if (const auto wrong = file->model.adopt_size(found->size)) {

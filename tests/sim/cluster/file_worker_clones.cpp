@@ -50,7 +50,8 @@ Task<bool> FileWorker::fill_clone(Uuid offer, protocol::Attributes source, Mine&
     co_return true;
   }
   file.model = FileModel(kBlockSizeDefault);
-  // undo.md: both must "have the same copies, block size and stripe", and a fault can hold a clone up.
+  // specification/undo.md: "the source and the target must have the same copies, block size and stripe size". A fault
+  // can also hold a clone up.
   const bool blames_restart = cloned.error().message.find("has restarted") != std::string::npos;
   const bool is_held_up =
       blames_restart ? journal_.is_leader_new(doing_since_) : journal_.troubled_until >= doing_since_;
@@ -59,7 +60,8 @@ Task<bool> FileWorker::fill_clone(Uuid offer, protocol::Attributes source, Mine&
       (cloned.code() == ErrorCode::Busy && is_held_up) || (cloned.code() == ErrorCode::InvalidArgument && may_differ);
   if (journal_.excuse(is_refused, "a clone is refused")) co_return true;
   if (cloned.code() == ErrorCode::TooManyLinks) {
-    // undo.md, of layers: "A file with 32 is not cloned again". Snapshots add some meanwhile, and merges take some.
+    // specification/undo.md: "A file that has 32 layers is not cloned again". Snapshots add layers meanwhile, and
+    // merges remove some.
     const Result<client::Opened> now = co_await filesystem_.open_found(source.inode, client::OpenFlags());
     if (now.ok()) filesystem_.release(now->handle);
     const std::size_t layers = std::max(source.below.size(), now.ok() ? now->attributes.below.size() : 0);

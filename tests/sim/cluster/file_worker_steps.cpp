@@ -132,8 +132,8 @@ Task<bool> FileWorker::sync(Mine& mine) {
   const bool metadata_may_be_lost = mode_may_be_lost || mine.file->loss_untold;
   const bool bytes_may_be_lost = synced.code() == ErrorCode::Io && journal_.has_lost_all_copies(*mine.file);
   if ((synced.ok() || bytes_may_be_lost) && mine.file->all_reset_at < doing_since_) mine.file->all_reset_at.reset();
-  // fault-model.md: "The next fsync returns EIO for them", and "if changes of a directory or file are lost".
-  // One error may stand for both losses, or leave one of them to the next.
+  // specification/faults.md: "The next fsync returns EIO for the lost writes", and "if changes of a folder or file are
+  // lost, its next fsync returns EIO". One error may stand for both losses, or leave one of them to the next.
   if (journal_.excuse(bytes_may_be_lost, "fsync says EIO after all holders of a block lost power")) {
     mine.file->model.report_loss();
     if (journal_.was_good_copy_away(mine.unsettled_ranges(), mine.settled_at))
@@ -282,7 +282,7 @@ Task<bool> FileWorker::find_and_open(Mine& mine) {
   }
   if (!found.ok()) co_return failed(mine, "lookup", found.error());
   if (file.size_in_doubt || file.model.may_show_strays()) {
-    // fault-model.md: a dead writer's bytes beyond the end "show again [...] after a restore".
+    // specification/faults.md: a dead writer's bytes beyond the end "can show again [...] after a restore".
     journal_.excuse(found->size != file.model.size(),
                     "a size went with the metaserver's power, or came with a restore");
     if (const auto wrong = mine.file->model.adopt_size(found->size))
@@ -322,7 +322,7 @@ Task<bool> FileWorker::rename(Mine& mine) {
   Result<void> renamed = co_await filesystem_.rename(std::move(request));
   file.new_name.clear();
   const bool may_be_lost = losses != journal_.meta_losses;
-  // fault-model.md: "The changes of names in the last 50 ms may be lost".
+  // specification/faults.md: "Metadata operations of the last 50 ms may be lost".
   if (journal_.excuse(renamed.code() == ErrorCode::NotFound && may_be_lost, "ENOENT after the metaserver lost power"))
     co_return true;
   if (!renamed.ok()) co_return failed(mine, "rename", renamed.error());

@@ -70,13 +70,14 @@ Task<bool> FileWorker::kill_worker_in_change(KeptMount& kept, Mine& mine) {
 Task<bool> FileWorker::kill_worker(KeptMount& kept) {
   begin("killing the worker of the mount");
   ++journal_.worker_kills;
-  // mounting.md: "if bytes of its file were still in the worker's memory". The ledger's word alone is not enough.
+  // specification/files.md: EIO is allowed if "bytes of a file were still in the worker's memory". The ledger's word
+  // alone is not enough.
   auto notes = *kept.ledger().read<client::FileNote>();
   const bool has_queued = filesystem_.counters().bytes_queued > 0;
   for (Mine& mine : mine_) {
     mine.has_lost_queue =
         notes[mine.file->inode].has_queued && !mine.unsettled.empty() && (has_queued || may_have_given_up(mine));
-    // mounting.md: "A loss that was reported at that very moment may be reported again."
+    // specification/files.md: "A loss of data was being reported [...] The same loss may be reported a second time."
     if (mine.reported == ErrorCode::Ok || loop_.now() >= mine.reported_at + 1ms) continue;
     mine.close_errors.insert(mine.reported);
     mine.may_report_again = true;

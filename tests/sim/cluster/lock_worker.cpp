@@ -191,8 +191,8 @@ Task<void> LockProgram::use(Process* process, std::shared_ptr<Journal::Locked::H
   if (is_wrong && !has_lost)
     journal_.fail(fmt::format("the locked file says {}, not {} to {}", *found, synced, file.written));
   if (!done.ok() && !has_lost) judge(done.error(), *process);
-  // fault-model.md: "Each descriptor through which a lost lock was taken returns EIO".
-  // "`locks.break` has the same effect".
+  // specification/faults.md: "Each descriptor through which a lost lock was taken returns EIO [...] Breaking a lock
+  // with `locks.break` has the same effect."
   if (!has_lost) co_return;
   if (!journal_.excuse(file.broken_until >= process->opened_at, "a lock was broken") &&
       !journal_.excuse(journal_.troubled_until >= process->opened_at, "a lock was lost with its session"))
@@ -208,13 +208,13 @@ void LockProgram::judge(const Error& error, const Process& process) {
   if (journal_.excuse_no_space(error.code, ranges, process.opened_at) ||
       journal_.excuse_away_copy(error.code, ranges, process.opened_at))
     return;
-  // fault-model.md: "The mount drops what it had queued under exclusive locks", also under that of its other process.
-  // Only the sentence tells this EIO from others.
+  // specification/faults.md: "The mount then drops the writes that it had queued under exclusive locks", also under
+  // that of its other process. Only the sentence tells this EIO from others.
   const bool may_be_dropped = std::max(file.broken_until, journal_.troubled_until) >= process.opened_at;
   if (journal_.excuse(may_be_dropped && error.message.starts_with("the lock under which"),
                       "a write was dropped with another process's lock"))
     return;
-  // fault-model.md: "The next fsync returns EIO for them".
+  // specification/faults.md: "The next fsync returns EIO for the lost writes."
   if (!journal_.excuse(error.code == ErrorCode::Io && file.all_reset_at >= process.synced_at,
                        "fsync says EIO after all holders of a block lost power"))
     journal_.fail(fmt::format("the locked file fails with {} ({})", to_string(error.code), error.message));

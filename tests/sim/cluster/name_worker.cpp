@@ -134,14 +134,15 @@ Task<bool> NameWorker::sync() {
     synced = co_await filesystem_.sync_directory(history.newest().root());
   if (history.losses() != losses && synced.ok()) co_return true;
   std::uint64_t& reported = is_of_all ? losses_reported_ : losses_reported_of_root_;
-  // fault-model.md: "If changes of a directory or file are lost, its next fsync returns EIO."
+  // specification/faults.md: "If changes of a folder or file are lost, its next fsync returns EIO."
   if (journal_.excuse(synced.code() == ErrorCode::Io && reported < history.losses(),
                       "fsync says EIO after the metaserver lost power")) {
     if (!history.has_lost_power()) losses_reported_of_root_ = losses;
     if (!history.has_lost_power() && is_of_all) losses_reported_ = losses;
     co_return true;
   }
-  // fault-model.md: "Below level 18, a single metaserver loses power, and is stopped again while it starts."
+  // specification/faults.md: "Below format version 18, a single metaserver loses power and is stopped again while it
+  // starts. A later fsync can then succeed".
   const bool may_miss_loss =
       level_in_use() < 18 && history.has_lost_power() && journal_.meta_started_twice_at() > changed_at_;
   if (journal_.excuse(synced.ok() && may_miss_loss, "below level 18, fsync may miss a loss after two starts"))
@@ -168,7 +169,8 @@ Task<bool> NameWorker::look_until_quiet(std::optional<NameHistory::UnderWay> und
     if (under_way && losses != losses_when_answered) under_way->answer.reset();
     std::optional<std::string> wrong;
     if (tree.ok()) {
-      // fault-model.md: "The changes of names in the last 50 ms may be lost". The history knows which these are.
+      // specification/faults.md: "Metadata operations of the last 50 ms may be lost". The history knows which these
+      // are.
       journal_.excuse(history.has_lost_power() && tree->paths() != history.newest().paths(),
                       "names may be older after the metaserver lost power");
       wrong = history.found(*tree, under_way, loop_.now());

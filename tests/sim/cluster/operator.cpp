@@ -107,7 +107,8 @@ Task<void> Operator::move_one(Slot slot, Duration after) {
     const bool seems_to_run = moved.error().message.find("stop it first") != std::string::npos;
     if (seems_to_run && is_empty && env_.loop.now() < heartbeat_fails_by) continue;
     if (moved.code() == ErrorCode::Refused || moved.code() == ErrorCode::InvalidArgument) break;
-    // backup.md: "If its disk is lost, start it with an empty directory, at the address that `mend` names."
+    // specification/restore.md: "A dataserver that has lost its disk must be started with an empty directory at its old
+    // address."
     const bool is_awaited = moved.error().message.find("must answer first") != std::string::npos;
     if (!is_awaited || !is_empty) continue;
     if (moved.error().message.find(to_string(cluster_.former_address(slot))) == std::string::npos) continue;

@@ -1,4 +1,4 @@
-// What an operator does on the metaservers' hosts to get past a hold (docs/using/undo.md, "Holds").
+// What an operator does on the metaservers' hosts to get past a hold (docs/using/snapshots.md, "Override a hold").
 #pragma once
 
 #include <string>

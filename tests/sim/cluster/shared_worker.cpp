@@ -277,12 +277,13 @@ Task<bool> check_shared_file(Env& env, client::Filesystem* filesystem, Journal& 
 
 /// Answers whether to go on.
 bool SharedProgram::failed(Descriptor* descriptor, const char* what, const Error& error, bool is_repeated) {
-  // fault-model.md: a descriptor hears of a loss "at its next write, fsync or close".
+  // specification/faults.md: a descriptor "gets the error at its next write, fsync or close".
   const bool is_io = error.code == ErrorCode::Io && std::string_view(what) != "open";
   // The descriptors of a mount hear of each other's losses, so any of the file's eight blocks may be meant.
   const Ranges ranges = journal_.shared.ranges();
   const Time since = descriptor->settled_at;
-  // fault-model.md: "A mount loses its session, and another one truncates a file meanwhile", as it does on a full disk.
+  // specification/faults.md: "A mount loses its session, and another mount truncates a file in the meantime. A mount
+  // also truncates a file when its write meets a full disk."
   const bool was_fenced =
       journal_.was_holder_full(ranges, since) && journal_.count_fenced(mount_.client_name) > descriptor->fenced_before;
   if (journal_.excuse_no_space(error.code, ranges, since) ||
@@ -295,7 +296,7 @@ bool SharedProgram::failed(Descriptor* descriptor, const char* what, const Error
     ++losses_told_;
     return true;
   }
-  // fault-model.md: "After a close has reported a loss, the next fsync [...] reports it again".
+  // specification/faults.md: "After a close has reported a loss, the next fsync [...] reports the loss again".
   if (journal_.excuse(is_repeated, "fsync repeats the loss that a close has reported")) return true;
   journal_.fail(fmt::format("sharer {}: {} failed: {} ({})", number_, what, to_string(error.code), error.message));
   return false;

@@ -99,7 +99,8 @@ std::optional<std::string> FileModel::adopt_size(std::uint64_t size) {
     if (stored > 0 && stored_end > size) strays_end_ = std::max(strays_end_, stored_end);
   }
   if (strays_end_ > size) last_strays_ = last_;
-  // fault-model.md: "The file ends at the first byte that was refused". That is a truncate, and takes strays along.
+  // specification/faults.md: "The file ends at the first byte that was refused". That is a truncate, and takes strays
+  // along.
   if (std::exchange(may_have_cut_strays_, false)) {
     clear_from(size);
     lost_.push_back({last_ - 1, last_, false, true});

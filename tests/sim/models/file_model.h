@@ -84,7 +84,8 @@ class FileModel {
   /// Bytes may lie beyond a size that was adopted, and no truncate has cut them off. A dead writer's size stays then.
   bool may_have_strays() const;
 
-  /// fault-model.md, "Known to be wrong": bytes beyond a size that was adopted may show again "after a restore".
+  /// specification/faults.md: a dead writer's bytes beyond the size that was adopted "can show again [...] after a
+  /// restore".
   void show_strays() { shown_end_ = std::max(shown_end_, strays_end_ > size() ? strays_end_ : 0); }
   bool may_show_strays() const { return shown_end_ > size(); }
   /// For a copy: changes after this one are not in it.

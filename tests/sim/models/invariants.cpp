@@ -201,7 +201,8 @@ void Invariants::see(const Answered& answered, const WriteRequest& request, cons
        reply.holders});
 }
 
-/// copies.md: with a lower minimum, writes "go on without" a dataserver that dies. One that is back must catch up.
+/// specification/placement.md: "If at least `--write-min` other replicas remain, writes continue without a replica." A
+/// replica that is back must catch up.
 bool Invariants::has_left(Slot slot, const Taken& taken, const HolderTable& known) const {
   const auto shows_it = [&](const HolderList* list) {
     return list != nullptr && list->number > taken.lists && (!list->has(slot) || list->find(slot)->since > taken.lists);
@@ -303,8 +304,9 @@ bool Invariants::is_deleted(InodeNumber inode, const BlockRun& blocks) const {
   });
 }
 
-/// A primary passes on what another holder has answered. That store may have been replaced since, and is then rebuilt
-/// (fault-model.md, "Its disk is wiped or replaced, or an old backup comes back").
+/// A primary passes on what another holder has answered. That store may have been replaced since.
+/// specification/faults.md: "Its disk is wiped or replaced [...] The dataserver notices that, and rebuilds all its
+/// replicas from the others."
 bool Invariants::was_synced_in_replaced_store(const HolderPosition& holder) const {
   const auto server = servers_.find(holder.slot);
   if (server == servers_.end()) return false;

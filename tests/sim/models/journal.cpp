@@ -9,7 +9,7 @@
 namespace mendfs::sim {
 namespace {
 
-/// fault-model.md, "Times": a disk counts as full after it has said so for 10 s.
+/// specification/faults.md: "A disk counts as full after it has refused writes for 10 s."
 constexpr auto kFullDiskKnownFor = std::chrono::seconds(10);
 /// A former holder is looked for twice a second, and gives its good copy to the others before it frees anything.
 constexpr auto kFormerHolderSeenWithin = std::chrono::seconds(1);

@@ -161,7 +161,8 @@ struct Journal {
   Ranges wiped;
   /// The dataservers that were wiped then.
   std::set<Slot> wiped_slots;
-  /// These have the good copy of a block whose damaged copy stays. fault-model.md: it "has one copy fewer".
+  /// These have the good copy of a block whose damaged copy stays. specification/faults.md: "The block therefore has
+  /// one good copy fewer".
   std::set<Slot> needed_holders;
   /// When each range was last on a dataserver that was no holder of it any more.
   std::map<Range, Time> former_holder_at;
@@ -231,8 +232,8 @@ struct Journal {
     if (applies) ++excused[reason];
     return applies;
   }
-  /// fault-model.md: "If the only other copy of a block is damaged, that block reads as EIO meanwhile". `since`: when
-  /// the call began.
+  /// specification/faults.md: "If the only other copy of a block is damaged, that block reads as EIO in the meantime."
+  /// `since`: when the call began.
   bool excuse_away_copy(ErrorCode code, const Ranges& ranges, Time since) {
     // "All replicas of some blocks are wiped together. [...] Reads return EIO for them, never zeros."
     if (excuse(code == ErrorCode::Io && have_common_range(ranges, wiped), "EIO after all copies were wiped"))
@@ -240,10 +241,11 @@ struct Journal {
     return excuse(code == ErrorCode::Io && was_good_copy_away(ranges, since),
                   "EIO while a former holder has the only good copy");
   }
-  /// fault-model.md: "The last replica that is up to date loses its index". The bytes must still be there.
+  /// specification/faults.md: "The last replica that is up to date loses its index". The bytes must still be there.
   /// `code` is of an fsync, and `synced_at` is the time of the one before, also if that was excused.
   bool excuse_lost_index(ErrorCode code, const Ranges& ranges, Time synced_at);
-  /// fault-model.md, "A write meets a full disk": the next call hears of it, and writes fail "until there is space".
+  /// specification/faults.md: "A write meets a full disk. [...] fsync and close return ENOSPC. Further writes return
+  /// ENOSPC at once, until there is space".
   bool excuse_no_space(ErrorCode code, const Ranges& ranges, Time since) {
     return excuse(code == ErrorCode::NoSpace && was_holder_full(ranges, since), "ENOSPC");
   }

@@ -45,7 +45,8 @@ std::uint64_t fitting(const Placement& placement, std::uint64_t Placement::Disk:
     of_disk[slot] = disk.*room;
   }
   std::uint64_t size = std::min(largest_copy(of_host, copy_count), largest_copy(of_disk, copy_count));
-  // copies.md: "Of four copies on two hosts each has two, as long as it has two disks with room."
+  // specification/files.md: "With four copies on two hosts, each host stores two copies, as long as it has two disks
+  // with room."
   if (of_host.size() == 2 && copy_count >= 4)
     for (const auto& [host, sum] : of_host) size = std::min(size, std::max(sum / 2, largest_disk[host]));
   return size * copy_count;

@@ -33,7 +33,7 @@ struct Placement {
 
 // Each answers with a sentence; empty: the rule holds.
 
-/// No two copies share a host where another one has room (docs/using/copies.md, "Hosts").
+/// specification/files.md: "The copies of a block are on different hosts [...] as long as those have room."
 std::string find_shared_host(const Placement& placement);
 /// A dataserver that has just been given `range` has room for all ranges that it holds now.
 std::string find_overfull_disk(const Placement& placement, Slot slot, Range range);

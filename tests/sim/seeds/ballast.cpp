@@ -53,7 +53,8 @@ std::uint64_t bytes_of_records(Cluster& cluster) {
   return sum;
 }
 
-/// backup.md: a rescue copy "takes 300 to 800 bytes for each file". That is no room for blocks.
+/// specification/restore.md: an automatic metadata backup "takes 300 to 800 bytes for each file". That is no room for
+/// blocks.
 std::uint64_t capacity_for_blocks(Cluster& cluster, std::uint32_t copy_count) {
   Placement placement = cluster.placement();
   for (auto& [slot, disk] : placement.disks)
@@ -107,7 +108,8 @@ Task<std::string> Ballast::fill(Loop& loop, client::Filesystem& filesystem, std:
       ++added;
       worked = loop.now();
     } else if (made.code() != ErrorCode::NoSpace || loop.now() > worked + kWritesWorkWithin) {
-      // limits.md: "Each dataserver keeps a record of each truncated or deleted file, and of each layer".
+      // specification/placement.md: "Each dataserver keeps a record of each truncated or deleted file, and of each
+      // layer".
       const bool is_full = made.code() == ErrorCode::NoSpace &&
                            (cluster_.placement().used() + bytes_of_records(cluster_)) * 100 >= wanted;
       if (excuses != nullptr && excuses->excuse(is_full, "records of files and layers have filled the disks")) break;

@@ -74,7 +74,7 @@ void FaultPlan::allow(Ingredient fault, bool is_amid_others) {
   enabled_.set(fault, shape_.has(fault));
 }
 
-/// fault-model.md: "R copies survive R - 1 losses". What was written to one copy only may be lost with it.
+/// specification/faults.md: "R copies survive R - 1 losses". What was written to one copy only may be lost with it.
 void FaultPlan::allow_losses() {
   const Cluster::Redundancy& redundancy = cluster_.redundancy();
   const bool has_hosts = shape_.host_count() > 1;
@@ -154,7 +154,7 @@ void FaultPlan::heal() {
   world_.network().heal_all();
   for (const auto& process : world_.processes()) {
     process->loop().set_paused(false);
-    // undo.md: what was deleted meanwhile "stays until that date has come".
+    // specification/undo.md: a file that was deleted meanwhile "stays until the recorded date has come".
     process->loop().set_clock_skew(furthest_ahead_);
   }
   meta_operator_.accept();
@@ -188,7 +188,8 @@ void FaultPlan::schedule_next() {
   });
 }
 
-/// fault-model.md: "data without an fsync is synced" within 5 s. A dataserver must run for that, and have room.
+/// specification/faults.md: "Data without an fsync is synced within 5 s". A dataserver must run for that, and have
+/// room.
 void FaultPlan::age_files() {
   constexpr std::size_t kSyncedAfterSeconds = 6;
   const Time since = world_.now() - std::chrono::seconds(kSyncedAfterSeconds);
@@ -465,7 +466,8 @@ void FaultPlan::pause(SimProcess& process) {
   disturbed_at_[&process] = world_.now();
   const Duration length = some_absence(3s);
   log_.debug("pause {} for {} ms", process.name(), length / 1ms);
-  // protocol.md: a leader that stood still gives each session a full lease again, also that of a dead mount.
+  // specification/faults.md: "A leader that has stalled gives each session a full lease again", even that of a dead
+  // mount.
   if (&process == &cluster_.meta() && journal_.is_leader_new(world_.now()))
     journal_.new_leader_at = world_.now() + length;
   world_.after(length, [this, &process] {
@@ -508,7 +510,7 @@ void FaultPlan::rejoin_meta() {
 }
 
 void FaultPlan::restore() {
-  // backup.md: "All dataservers that hold something must answer."
+  // specification/restore.md: "All dataservers that hold something must answer".
   const HolderTable lists = cluster_.lists();
   for (Slot slot = 0; slot < cluster_.slot_count(); ++slot)
     if (cluster_.is_retired(slot) && (operator_.is_busy() || !lists.ranges_of(slot).empty() || !cluster_.healthy()))

@@ -43,7 +43,8 @@ void FaultPlan::slow_disk(Ingredient fault, SimProcess& process, Duration latenc
     process.disk().set_latency(kUsualLatencyMin, kUsualLatencyMax);
     const Time idle_at = std::max(process.disk().idle_at(), world_.now());
     trouble_for(idle_at - world_.now());
-    // disks.md: the "requests of the last 30 s" count, and it leaves 3 s after that at the latest.
+    // specification/placement.md: the "requests of the last 30 s" count, and the replica leaves 3 s after that at the
+    // latest.
     if (is_named) slow_disk_told_until_ = std::max(slow_disk_told_until_, idle_at + 35s);
     if (&process == &cluster_.meta()) meta_runs_since_ = idle_at + 200ms;
     world_.after(idle_at - world_.now(), [this, &process] { slow_.erase(&process); });
@@ -56,7 +57,8 @@ bool FaultPlan::may_lists_shrink() {
                              [](const auto& known) { return known.second.write_min < known.second.copy_count; });
 }
 
-/// fault-model.md: "If the sector belongs to the index, the server ends, and its next start builds the index again."
+/// specification/faults.md: "If the sector belongs to the index, the dataserver exits, and its next start rebuilds the
+/// index."
 void FaultPlan::damage_index() {
   // It then "fetches its newest writes from the other replicas, as after a power cut", so those must be intact.
   const Slot slot = any_to_reset();
@@ -103,8 +105,8 @@ bool FaultPlan::may_lose_a_store() {
   return cluster_.healthy() && (!operator_.is_busy() || world_.now() > cut_off_until_ + 1s);
 }
 
-/// A store that meets damage while it builds its index is complete for nothing. If a drain has given up the other
-/// copy, that is the second loss (runbook.md, "A lost group turns up").
+/// A store that meets damage while it builds its index is complete for nothing. If a drain has given up the other copy,
+/// that is the second loss. specification/faults.md: "R copies survive R - 1 losses."
 bool FaultPlan::may_start_on_damage() { return drained_.empty() || may_lose_a_store(); }
 
 void FaultPlan::wipe_victim() {
@@ -118,7 +120,7 @@ void FaultPlan::wipe_victim() {
   restart_later(process);
 }
 
-/// fault-model.md: "A segment file is lost or cut short. The next start notices it".
+/// specification/faults.md: "A segment file is lost or shortened. The dataserver notices the loss at its next start".
 void FaultPlan::lose_segment() {
   SimProcess& process = cluster_.data(victim_);
   if (!may_lose_a_store() || cluster_.is_retired(victim_) || segments_on(process.disk()).empty()) return;
@@ -152,7 +154,8 @@ void FaultPlan::back_up_victim() {
   restart_later(process);
 }
 
-/// backup.md: "a dataserver that comes back with an old directory counts as outdated, and is rebuilt from the others".
+/// specification/faults.md: "an old backup of its directory comes back. The dataserver notices that, and rebuilds all
+/// its replicas from the others."
 void FaultPlan::put_back_victim() {
   if (!backup_ || !may_lose_a_store() || cluster_.is_retired(backup_->first)) return;
   const Slot slot = backup_->first;
@@ -161,7 +164,7 @@ void FaultPlan::put_back_victim() {
   log_.debug("put the old directory of {} back", process.name());
   reset({slot});
   journal_.old_copies.insert(slot);
-  // fault-model.md: "So reboot after a rollback."
+  // specification/faults.md: "The administrator must therefore reboot after a rollback."
   if (shape_.has(Ingredient::Rollback)) count(Ingredient::Rollback);
   shape_.has(Ingredient::Rollback) ? process.power_cut() : process.kill();
   process.put_back(backup_->second);
@@ -186,7 +189,7 @@ void FaultPlan::fill_disk() {
   world_.after(some_time(2 * timing::kSpaceWait), [&disk, size] { disk.set_capacity(size); });
 }
 
-/// fault-model.md: "One of three was away, is slow, or has a full disk."
+/// specification/faults.md: "One of three metaservers was offline, is slow, or has a full disk."
 void FaultPlan::fill_meta_disk() {
   if (full_meta_ != nullptr) return;
   full_meta_ = &any_meta();
@@ -205,8 +208,8 @@ void FaultPlan::free_meta_disk() {
   if (cluster_.has_ended(process)) cluster_.start(process);
 }
 
-/// fault-model.md: "Its disk fails a write or an fdatasync, or becomes read-only. The server stops". It is started
-/// again without a reboot, so the kernel still shows the pages that it could not write.
+/// specification/faults.md: "Its disk fails a write or an fdatasync, or becomes read-only. The dataserver exits". It is
+/// started again without a reboot, so the kernel still shows the pages that it could not write.
 void FaultPlan::fail_disk(Ingredient fault, SimProcess& process) {
   const DiskOperation failing = random_.one_in(2) ? DiskOperation::Write : DiskOperation::Sync;
   process.disk().set_fault([=, this, &process, left = random_.between(1, 20)](

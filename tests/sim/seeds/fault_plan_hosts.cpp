@@ -120,7 +120,8 @@ void FaultPlan::lose_host() {
   const std::size_t host = any_host();
   if (operator_.is_busy() || !may_grow() || !cluster_.healthy() || !is_dispensable(host)) return;
   const std::vector<Slot> slots = cluster_.slots_on(host);
-  // No metaserver would begin to lead again (docs/operating/fault-model.md).
+  // No metaserver would begin to lead again. specification/faults.md: "The leader serves once half of the dataservers
+  // answer".
   std::set<Slot> holders;
   const HolderTable table = cluster_.lists();
   for (const auto& [range, list] : table.lists())
@@ -172,7 +173,8 @@ void FaultPlan::drain(std::vector<Slot> slots, Ingredient fault) {
   operator_.drain_for(std::move(slots), some_time(3s), [this] { count(Ingredient::StopDrain); });
 }
 
-/// runbook.md: "restart it with that address. If the others do not find it: `mend server move`".
+/// by-hand.md: `mend server move` "tells the cluster a dataserver's new address, if a restart with that address was not
+/// enough".
 void FaultPlan::move_server() {
   const auto slot = static_cast<Slot>(random_.below(cluster_.slot_count()));
   if (operator_.is_busy() || cluster_.is_retired(slot)) return;

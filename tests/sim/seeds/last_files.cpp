@@ -95,7 +95,7 @@ Task<void> LastFiles::check_file(client::Filesystem& filesystem, const Written* 
     nameless_.insert(file->data);
     co_return;
   }
-  // backup.md: a file that was written since "has its newest data and size".
+  // specification/restore.md: a file that was written since "has its newest data and size".
   if (file->synced_at != Time::max()) {
     const Time begun = cluster_.world().now();
     const Result<std::string> bytes = co_await content_of_inode(filesystem, found->inode);

@@ -1,5 +1,6 @@
-// Files that are written while all metaservers lose their disks, by a mount that stays. backup.md: "A file that was
-// fsync'd 3 s before the last leader died has its name and its bytes", while the status names a rescue copy.
+// Files that are written while all metaservers lose their disks, by a mount that stays. specification/restore.md: "A
+// file that was fsync'd 3 s before the last leader died has its name and its bytes", while the status names an
+// automatic metadata backup.
 #pragma once
 
 #include <cstddef>

@@ -166,15 +166,17 @@ void Mirrorer::judge(Direction& direction, const Reports& reports, Time begun, b
   const std::string& why = reports.error().message;
   const bool is_troubled = journal_.troubled_until >= begun;
   const ErrorCode code = reports.code();
-  // mirror.md: "A run that is cut off from its metaserver for longer ends, and may leave the target changed."
+  // specification/mirror.md: "A run that is cut off from its metaserver for longer than that stops, and may leave the
+  // target changed."
   if (journal_.excuse(is_troubled && why.find("cut off from the metaserver") != std::string::npos,
                       "a mirror loses its lock")) {
     direction.needs_force = true;
     return;
   }
   const bool is_changed = code == ErrorCode::Refused && why.find("With --force, it is saved") != std::string::npos;
-  // mirror.md: "An interrupted run goes on unless somebody changed the target over a minute after it ended, or the
-  // metaserver's clock was set meanwhile." And a run is refused "after a restore at the target".
+  // specification/mirror.md: "An interrupted run is resumed, unless somebody changed the target more than a minute
+  // after the run stopped, or the metaserver's clock was set in the meantime." A run is also refused "after a metadata
+  // restore at the target".
   const bool is_misled = direction.is_interrupted && journal_.meta_skews.size() > 1;
   if (!direction.is_outward &&
       (journal_.excuse(is_changed && is_misled, "a mirror needs --force after a clock was set") ||
@@ -182,11 +184,11 @@ void Mirrorer::judge(Direction& direction, const Reports& reports, Time begun, b
     direction.needs_force = true;
     return;
   }
-  // mirror.md: "A target that is full keeps its snapshots."
+  // specification/mirror.md: "A target that is full keeps its snapshots."
   if (journal_.excuse(code == ErrorCode::NoSpace && journal_.full_disk_at + kFaultFeltFor >= begun,
                       "a mirror meets a full disk"))
     return;
-  // mirror.md: "If a server fails, a run may end. The next one goes on."
+  // specification/mirror.md: "If a server fails, a run may stop with an error, and the next run continues its work."
   if (journal_.excuse(is_troubled && is_server_failure(code, are_names_lost), "a mirror ends amid faults")) return;
   journal_.fail(fmt::format("the mirror to {} fails: {}", direction.to, why));
 }
@@ -206,7 +208,7 @@ Task<void> Mirrorer::roll_back(client::Filesystem& files) {
   machine_.log().debug("{} ends: {}", what, done.ok() ? "well" : done.error().message);
   const bool is_troubled = journal_.troubled_until >= begun;
   if (!done.ok()) {
-    // undo.md: "After an interruption, do it again."
+    // specification/undo.md: "A rollback that is interrupted [...] must be run again."
     const bool is_full = done.code() == ErrorCode::NoSpace && lacks_space();
     const bool has_server_failed = is_troubled && is_server_failure(done.code(), journal_.meta_losses != losses);
     if (!journal_.excuse(is_full || has_server_failed, "a rollback ends amid faults"))
@@ -291,7 +293,7 @@ Task<void> Mirrorer::check(Loop& loop, client::Filesystem& files, bool has_gone_
     if (!has_arrived && !is_forced && direction->needs_force)
       has_arrived = co_await run_mirror(loop, direction, mirror::Wishes(), kLastRunTakesMax);
     if (has_arrived) co_await compare(loop, files, direction, !direction->is_outward);
-    // undo.md: a snapshot is pending while a dataserver "is too full to catch up".
+    // specification/undo.md: a snapshot "stays pending while a dataserver is too full to catch up".
     if (!has_arrived && !journal_.excuse(lacks_space(), "a mirror waits for space"))
       journal_.fail(fmt::format("the mirror to {} is stuck although all is well", direction->to));
   }

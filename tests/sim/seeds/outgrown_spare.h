@@ -23,8 +23,8 @@ inline std::optional<Slot> slot_with_outgrown_spare(Cluster& cluster) {
   return std::nullopt;
 }
 
-/// fault-model.md: "Then free as much of that disk as its reserve takes." These are the 3 MiB of the least reserve,
-/// made smaller as the spare file is.
+/// specification/faults.md: "The administrator must then free as much of that disk as the reserve takes." These are the
+/// 3 MiB of the least reserve, made smaller as the spare file is.
 inline void relieve_outgrown_spare(Cluster& cluster, Journal& journal, Slot slot) {
   journal.excuse(true, "the replica sets have used up a spare file");
   cluster.grow_disk(slot, 64 << 10);

@@ -129,7 +129,7 @@ bool RestoreDrill::recover() {
          world_.run_until([&] { return !cluster_.meta_host()->ended().empty(); }) && start_anew();
 }
 
-/// backup.md: "A metaserver restores a checkpoint while it is alone."
+/// specification/restore.md: "A metaserver restores a checkpoint only while it is the only member of its group."
 bool RestoreDrill::leave_alone() {
   for (std::size_t member = 1; member < cluster_.member_count(); ++member) {
     if (!finish(meta_operator_.until_membership_is(member, false), "a metaserver cannot leave")) return false;
@@ -157,14 +157,16 @@ bool RestoreDrill::accept_old_metadata() {
   cluster_.meta().kill();
   const SimProcess::Backup backup = cluster_.meta().back_up();
   cluster_.start(cluster_.meta());
-  // backup.md: "A metaserver restores a checkpoint while it is alone." So the others of a group have left by now.
+  // specification/restore.md: "A metaserver restores a checkpoint only while it is the only member of its group." So
+  // the other members have left by now.
   const auto is_whole = [&] { return cluster_.meta_host()->serving() && cluster_.are_dataservers_healthy(); };
   bool has_settled = world_.run_until(is_whole, kSettlesWithin);
   if (const std::optional<Slot> slot = has_settled ? std::nullopt : slot_with_outgrown_spare(cluster_)) {
     relieve_outgrown_spare(cluster_, journal_, *slot);
     has_settled = world_.run_until(is_whole, kSettlesWithin);
   }
-  // undo.md: a dataserver may be "too full to catch up". The drill compares all files, so it can delete none.
+  // specification/restore.md: "A dataserver that is too full to catch up after a power cut delays the restore". The
+  // drill compares all files, so it can delete none.
   if (!has_settled && journal_.excuse(cluster_.has_too_full_holder(), "the disks had to grow")) {
     cluster_.grow_disks();
     has_settled = world_.run_until(is_whole, kSettlesWithin);
@@ -209,7 +211,7 @@ bool RestoreDrill::go_back_and_forth() {
   return is_back;
 }
 
-/// backup.md: "what was written in between to a file that now only a snapshot has" becomes an orphan.
+/// specification/restore.md: "what was written in between to a file that now only a snapshot has" becomes an orphan.
 void RestoreDrill::expect_orphans(const std::string& saved) {
   const KvStore checkpoint = std::move(cluster_.meta().kv().copy().at(metaserver::checkpoint_path(saved)));
   for (const auto& [inode, top] : written_tops_) {
@@ -235,7 +237,8 @@ void RestoreDrill::find_wiped_files(const std::string& saved) {
 }
 
 bool RestoreDrill::has_lost_ring(const Journal::File& file) const {
-  // backup.md: its former dataservers count too "if it was migrated before `mend upgrade finish`".
+  // specification/restore.md: "Its former dataservers count too if it was migrated while the format version was below
+  // 18."
   return in_wiped_ring_.contains(file.inode) || (moved_before_upgrade_.is_reached() && had_wiped_ring(file));
 }
 
@@ -264,7 +267,8 @@ Task<void> RestoreDrill::use_old_metadata(SimProcess& machine) {
     const bool must_have_name =
         !file->unlinked && !file->may_be_back && checkpoint.durable.contains(metaserver::keys::inode(file->inode));
     if (must_have_name && (!opened.ok() || opened->attributes.link_count == 0)) {
-      // backup.md: "If all its dataservers have lost their disks", a file may "count as deleted".
+      // specification/restore.md: "If all dataservers of a file have lost their disks [...] The file may count as
+      // deleted".
       if (!journal_.excuse(has_lost_ring(*file), "a restored file counts as deleted after its whole ring was wiped"))
         journal_.fail(fmt::format("under the old checkpoint, {} has no name", file->name));
       if (opened.ok()) filesystem->release(opened->handle);
@@ -284,7 +288,7 @@ Task<void> RestoreDrill::use_old_metadata(SimProcess& machine) {
   co_await filesystem->unmount(world_.now() + 5s);
 }
 
-/// backup.md: a file that was truncated or written since "has its newest data and size".
+/// specification/restore.md: a file that was truncated or written since "has its newest data and size".
 Task<Result<void>> RestoreDrill::check_newest(client::Filesystem& filesystem, const Journal::File* file,
                                               client::HandleId handle) {
   constexpr std::uint32_t kWholeFile = 256 << 10;
@@ -293,10 +297,10 @@ Task<Result<void>> RestoreDrill::check_newest(client::Filesystem& filesystem, co
   const FileModel& model = file->model;
   // It may be longer, by what dead writers have left.
   std::string found(text_of(bytes));
-  // backup.md: "If blocks of a file were declared lost, nobody knows how far it had grown."
+  // specification/restore.md: "If blocks of a file were declared lost, nobody knows how far the file had grown".
   const bool has_lost_end = found.size() < model.size() && have_common_range(ranges_of(file->layouts), journal_.wiped);
-  // backup.md: what a dead mount has left cannot be told "from what was written behind a new hole of that file before
-  // `mend upgrade finish`". "The file then ends at that hole."
+  // specification/restore.md: what a dead mount has left cannot be told "from bytes that were written behind a new hole
+  // of that file below format version 18 [...] The file then ends at that hole".
   const bool ends_at_hole =
       found.size() < model.size() && file->got_hole_below_18 &&
       has_strays_in(cluster_.meta().kv().copy().at(metaserver::checkpoint_path(old_)), file->inode);
@@ -307,15 +311,17 @@ Task<Result<void>> RestoreDrill::check_newest(client::Filesystem& filesystem, co
   }
   if (const auto wrong = model.check(0, found.size(), found, {model.seen_by_others().bytes, 0}))
     co_return Error{ErrorCode::Corruption, *wrong};
-  // backup.md: zeros at its end "are missing" below level 18, and where they stand for a write that was lost. Also
-  // "if only its former dataservers" have lost their disks.
+  // specification/restore.md: "Zeros at the end of a file are missing if `truncate` or `fallocate` created them below
+  // format version 18 [...] or if they stand for a last write that a power cut has lost". They may also be missing "if
+  // only its former dataservers have lost their disks".
   const bool may_lack_zeros = shape_.has(Ingredient::UpgradeFrom17) || model.may_have_lost() || had_wiped_ring(*file);
   if (bytes.size() < found.size() && !journal_.excuse(may_lack_zeros, "a restored file lacks zeros at its end"))
     co_return Error{ErrorCode::Corruption, fmt::format("it has {} bytes, not {}", bytes.size(), model.size())};
   co_return Result<void>();
 }
 
-/// backup.md: after the way back, "a file that was written in between has its newest bytes". No snapshot has them.
+/// specification/restore.md: "After a restore is undone [...] A file that was written in between has its newest bytes".
+/// No snapshot has them.
 Task<Result<void>> RestoreDrill::overwrite(client::Filesystem& filesystem, Journal::File* file,
                                            client::HandleId handle) {
   const std::string bytes(kBlockSizeDefault, 'W');
@@ -348,7 +354,8 @@ std::optional<std::string> RestoreDrill::restore(const std::string& checkpoint) 
   return start_anew() ? std::optional(*saved->get<std::string>()) : std::nullopt;
 }
 
-/// backup.md: "A copy of a folder from `metastore/checkpoints` is restored in the same way." The operator has one.
+/// specification/restore.md: "A copy of a folder from `metastore/checkpoints` is restored in the same way as an
+/// export." The operator has such a copy.
 void RestoreDrill::wipe_all_but_old_checkpoint() {
   SimKvFactory::Copy kept = cluster_.meta().kv().copy();
   std::erase_if(kept, [this](const auto& store) { return store.first != metaserver::checkpoint_path(old_); });
@@ -369,7 +376,7 @@ bool RestoreDrill::has_rescue_copy() {
     }
   }
   env_.log.debug("no dataserver has a rescue copy reason={}", trouble);
-  // backup.md: "It does not hold while all disks are full".
+  // specification/restore.md: "This is not promised while all disks are full".
   if (!journal_.excuse(shape_.is_full, "no disk has room for a rescue copy"))
     journal_.fail("no dataserver gets a rescue copy: " + trouble);
   return false;
@@ -384,7 +391,7 @@ bool RestoreDrill::rescue() {
          finish(check_rescued(cluster_.new_client(), promised), "the rescued metadata cannot be used");
 }
 
-/// backup.md: "A file that was fsync'd 3 s before the last leader died has its name and its bytes."
+/// specification/restore.md: "A file that was fsync'd 3 s before the last leader died has its name and its bytes".
 Task<void> RestoreDrill::write_until_loss(SimProcess& machine, std::optional<std::string>* promised) {
   const auto filesystem = co_await mount_patiently(machine.env(), cluster_.mount_options(machine));
   // The leader may be a new one.
@@ -397,7 +404,8 @@ Task<void> RestoreDrill::write_until_loss(SimProcess& machine, std::optional<std
   co_await filesystem->unmount(loss);
   co_await sleep_until(env_.loop, loss);
   if (!shape_.is_full) co_return;
-  // backup.md: "That is not promised while all disks are full". They may have filled up since the drill began.
+  // specification/restore.md: "This is not promised while all disks are full". They may have filled up since the drill
+  // began.
   for (const Address& asked : cluster_.meta_addresses()) {
     std::vector<rpc::Value> nothing;
     const auto status = rpc::from_answer<answers::ClusterStatus>(
@@ -419,7 +427,8 @@ std::set<InodeNumber> RestoreDrill::rescue_amid(FaultPlan& faults) {
   faults.begin_again(drain_after);
   world_.run_for(drain_after + std::chrono::milliseconds(random_.between(1, 4'000)));
   files.stop();
-  // backup.md: "To restore, start all dataservers". No time passes until the loss.
+  // specification/restore.md: "A restore from the dataservers needs an answer from all dataservers that hold blocks."
+  // No time passes until the loss.
   faults.heal();
   env_.log.debug("all metaservers lose their disks");
   const bool is_restored =

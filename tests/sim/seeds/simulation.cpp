@@ -136,7 +136,8 @@ class Run {
     const auto is_made = [&] { return is_all_made(); };
     for (int tries = 0; shape_.is_full && tries < 6 && !world_.run_until(is_made, 10s); ++tries)
       perform("making room to begin", &Run::make_room);
-    // runbook.md, "A disk is full": "Writes to files with blocks on it fail with ENOSPC". "Delete files."
+    // specification/faults.md: "Further writes return ENOSPC at once, until there is space". runbook.md: "Delete
+    // files."
     while (!world_.run_until(is_made, 60s) && shape_.is_full && full_percent_ > kRoomStep &&
            journal_.excuse(has_full_disk(), "users wait for a full dataserver")) {
       full_percent_ -= kRoomStep;
@@ -180,14 +181,14 @@ class Run {
     for (const auto& file : journal_.files) {
       const FileModel::Counts& counts = file->model.counts();
       outcome.checks += counts.checks;
-      // mounting.md, "If the mount crashes". All such reads of these files are counted apart, so that the bound
-      // for the other files stays tight.
+      // specification/files.md: writes are lost in a crash if "bytes of a file were still in the worker's memory". All
+      // such reads of these files are counted apart, so that the bound for the other files stays tight.
       if (file->was_cut_off) {
         outcome.excused["a read lacks a write that died with a worker"] += counts.excused_bytes + counts.excused_sizes;
         continue;
       }
-      // fault-model.md: "writes of the last 5 s may be gone". Of a killed client, "what was closed or fsync'd is
-      // there".
+      // specification/faults.md: "Writes of the last 5 s may be gone". Of a killed client, "everything that was closed
+      // or fsync'd is there".
       outcome.excused["a read lacks a write that was not synced, or not delivered"] += counts.excused_bytes;
       outcome.excused["a read ends where the file did before such a write"] += counts.excused_sizes;
     }
@@ -265,7 +266,8 @@ class Run {
   void start_mirrorer() {
     mirrorer_.emplace(cluster_, journal_, world_.random().next(), shape_.is_full,
                       shape_.has(Ingredient::FolderRollbacks));
-    // fault-model.md: the name of a new file may go with the metaserver's power.
+    // The name of a new file may go with the metaserver's power. specification/faults.md: "Metadata operations of the
+    // last 50 ms may be lost".
     watch_.on_write = [this](ProcessId from, InodeNumber number) {
       if (from == mirrorer_->machine()) mirrored_.insert(number);
     };
@@ -335,9 +337,10 @@ class Run {
     // Decision 39: a rescue copy may lack the last fences, "and a new store hears nothing of them".
     if (drill_.met().has(Ingredient::Rescue)) watch_.forget_fences(drill_.rescued_fence());
     if (drill_.met().has(Ingredient::WayBack)) watch_.forget_fences(0);
-    // backup.md: a file that was migrated in between "keeps its new copies and blocks".
+    // specification/restore.md: a file that was migrated in between "keeps its new copies and block size".
     if (has_migrated_in_between()) faults_.set_redundancy_again();
-    // copies.md: with a write minimum of 1, a group may have one copy then. A lost disk would be the second fault.
+    // specification/placement.md: "If at least `--write-min` other replicas remain, writes continue without a replica."
+    // With a write minimum of 1, a placement group may have one copy then. A lost disk would be the second fault.
     if (world_.now() < drill_.felt_until()) world_.run_for(drill_.felt_until() - world_.now());
     do {
       begin_settling();
@@ -345,10 +348,12 @@ class Run {
     } while (faults_.strike_at_rest() || faults_.finish_upgrade() || faults_.set_at_rest());
     drill_.accept_again();
     const Time before_rescue = world_.now();
-    // backup.md, of a file that was made since: "A census puts its data into the trash, as an orphan".
+    // specification/restore.md: for a file that was created since, "garbage collection puts its data into the trash as
+    // an orphan".
     lost_.merge(drill_.rescue_amid(faults_));
     if (drill_.met().has(Ingredient::RescueAmidFaults)) watch_.forget_fences(drill_.rescued_fence());
-    // undo.md: "Files that left early since then stay gone, without the note and the event."
+    // specification/undo.md: "Files that were purged early since then stay gone after a restore, and neither `mend
+    // status` nor `mend events` mentions them."
     if (undoer_ && drill_.met().has(Ingredient::RescueAmidFaults) && journal_.short_disk_at >= before_rescue)
       undoer_->doubt_early_expiries();
     // Also if the drill gave up: its wait for a rescue copy has used up the deadline.
@@ -390,7 +395,8 @@ class Run {
     begin_settling();
     if (!becomes_whole() || !journal_.needed_holders.empty()) return;
     faults_.wipe_all_copies();
-    // runbook.md: if no dataserver has its own directory any more, "the group waits for you".
+    // specification/placement.md: "If no dataserver has its own directory, the placement group waits for `mend
+    // declare-lost`."
     for (begin_settling(); !cluster_.healthy() && world_.now() < deadline_; world_.run_for(3s))
       faults_.declare_lost(journal_.wiped);
     if (becomes_whole()) perform("reading what is left", &Run::read_remains);
@@ -425,8 +431,9 @@ class Run {
   bool becomes_whole() {
     for (Time room_due = world_.now() + kRoomMadeEvery; journal_.failure.empty();) {
       if (faults_.has_settled() && cluster_.healthy()) break;
-      // copies.md: a migration needs room. undo.md: if a dataserver "is too full to catch up: delete snapshots or
-      // files". servers.md: a drain "is refused if the others lack the space".
+      // specification/files.md: "A migration needs room for the old and the new copies of a file".
+      // specification/undo.md: if a dataserver "is too full to catch up [...] delete snapshots or files".
+      // specification/placement.md: "A drain is refused if the other dataservers lack the space."
       const bool is_waiting =
           world_.now() >= room_due &&
           (!journal_.settings.empty() || cluster_.has_too_full_holder() || faults_.is_told_to_make_room());
@@ -435,12 +442,14 @@ class Run {
         journal_.fail("the cluster does not become whole: " + faults_.describe_waiting() + cluster_.describe());
       } else if (shape_.is_full && (lacks_room || cluster_.is_drain_short())) {
         if (lacks_room) full_percent_ -= kRoomStep;
-        // backup.md: a restore is accepted "if a disk runs short". Below level 18 a new leader does not know of that.
+        // backup.md: "Close the undo window [...] if space runs short". specification/restore.md: "Below format version
+        // 18, only the leader knows that a restore was accepted."
         drill_.accept_again();
         perform("making room", &Run::make_room);
         room_due = world_.now() + kRoomMadeEvery;
       } else if (shape_.is_full && is_waiting && journal_.short_disk_at + 1s > world_.now() && !has_grown_) {
-        // Nothing is left to delete. fault-model.md: "until you delete files or give it a larger disk".
+        // Nothing is left to delete. specification/faults.md: "the dataserver stays behind until files are deleted or
+        // it gets a larger disk".
         has_grown_ = journal_.excuse(true, "the disks had to grow");
         cluster_.grow_disks();
         begin_settling();
@@ -451,9 +460,9 @@ class Run {
     return journal_.failure.empty();
   }
 
-  /// fault-model.md: "If the other server restarts before the new copies are made, and cannot read a record that it
-  /// must replay, both copies of those groups have failed. They are declared lost". The fault plan cannot foresee that
-  /// if the bits flip before the drain begins. The run ends there.
+  /// specification/faults.md: "If the other dataserver restarts before the new copies are made, and cannot read a
+  /// record that it must replay, both copies of those placement groups have failed. The placement groups are declared
+  /// lost". The fault plan cannot foresee that if the bits flip before the drain begins. The run ends there.
   bool have_both_copies_failed() {
     if (!faults_.has_flipped() || journal_.failure.find(invariant::kOnEveryHolder) == std::string::npos) return false;
     const std::optional<Range> range = watch_.range_that_lacks_write();
@@ -486,8 +495,8 @@ class Run {
     }
   }
 
-  /// protocol.md: "The leader reserves them for 30 s, which a new leader must wait out." Where messages are lost, one
-  /// leader after the other may end sooner.
+  /// specification/faults.md: "The leader reserves these dataservers for 30 s, and a new leader must wait until that
+  /// time is over." Where messages are lost, one leader after the other may end sooner.
   bool has_waited_for_reservations() {
     const Time mounted = first_mounted_at_.value_or(world_.now());
     const bool is_late = mounted > deadline_ - kSettlesWithin + timing::kReserveTimeout;
@@ -537,8 +546,8 @@ class Run {
       note(co_await ballast_.make_room(filesystem, shape_.redundancy.copy_count, percent));
       // A damaged block that nobody reads keeps its segment until the scrub, and a small disk has few segments.
       if (faults_.has_flipped()) percent -= std::min<std::uint64_t>(percent, 2);
-      // fault-model.md: a server without room "stays behind, until you delete files". That can be so below `percent`.
-      // runbook.md, "A disk is full": "Delete files." Until then each write to it takes 10 s to fail.
+      // specification/faults.md: a dataserver without room "stays behind until files are deleted". That can be so below
+      // `percent`. Until then each write to it takes 10 s to fail. runbook.md: "Delete files."
       const bool is_slowed = patience() < kSettlesWithin / 2 && (cluster_.has_too_full_holder() || has_full_disk());
       if (faults_.is_told_to_make_room() || journal_.excuse(is_slowed, "users wait for a full dataserver"))
         percent -= percent / 4;
@@ -618,7 +627,7 @@ class Run {
     cluster_.data(slot).disk().set_latency(200ms, 400ms);
     co_await keep_writing(env, filesystem, 60s);
     cluster_.data(slot).disk().set_latency(kUsualLatencyMin, kUsualLatencyMax);
-    // disks.md: the "requests of the last 30 s" count, so it may still leave.
+    // specification/placement.md: the "requests of the last 30 s" count, so the replica may still leave.
     co_await sleep_for(env.loop, 35s);
   }
 
@@ -639,7 +648,8 @@ class Run {
         const HolderList* const list = after.find(range);
         if (list == nullptr || list->holders.size() >= std::min<std::size_t>(old.holders.size(), old.copy_count))
           continue;
-        // disks.md: "In the first 5 s of sudden load", a set that has just changed may lose a replica.
+        // specification/placement.md: "In the first 5 s of sudden load", a set that has just changed may lose a
+        // replica.
         const bool is_sudden = old.number > settled_list && env.loop.now() <= sudden_until;
         for (const Slot slot : old.slots()) {
           if (list->has(slot)) continue;
@@ -711,13 +721,13 @@ class Run {
       compared = cluster_.lists().newest();
       difference = co_await compare_copies(env, this, &filesystem);
       if (difference.empty()) break;
-      // fault-model.md, "Another copy's disk is full": "The write gets to the other copy when there is space."
+      // specification/faults.md: "The disk of another copy is full. The write reaches that copy when there is space."
       const bool lacks_room = journal_.full_disk_at + 1s > world_.now() &&
                               journal_.was_holder_full(compared_, world_.now()) && full_percent_ > kRoomStep;
       if (!journal_.excuse(lacks_room, "a copy waits for space")) continue;
       full_percent_ -= kRoomStep;
       co_await make_room(env, filesystem);
-      // runbook.md, of the space of deleted snapshots: "That comes back within a minute or so".
+      // specification/faults.md: "The space of a deleted snapshot comes back within about a minute."
       for (const Time end = world_.now() + 1min; cluster_.has_used_up_reserve() && world_.now() < end;)
         co_await sleep_for(env.loop, 1s);
       compared.reset();
@@ -743,7 +753,7 @@ class Run {
       if (is_there) check_kept(file->name, found);
       if (!is_there && file->may_be_gone) lost_.insert(file->inode);
     }
-    // backup.md: "the old copies of files that were migrated in between" become orphans.
+    // specification/restore.md: "the old copies of files that were migrated in between" become orphans.
     lost_.insert(drill_.migrated_in_between().begin(), drill_.migrated_in_between().end());
     // So does "what was written in between to a file that now only a snapshot has".
     lost_.insert(drill_.tops_of_deleted().begin(), drill_.tops_of_deleted().end());
@@ -756,7 +766,7 @@ class Run {
     note(co_await find_misplaced(env.loop, cluster_, std::move(rings), std::move(copy_counts), patience()));
   }
 
-  /// census.md: "A dataserver whose reserve is used up cannot record a census: make room first."
+  /// specification/restore.md: "A dataserver whose reserve is used up cannot record a garbage collection."
   Task<void> make_room_for_census(Env& env, client::Filesystem& filesystem) {
     while (must_make_room_for_records()) {
       co_await sleep_for(env.loop, 20s);
@@ -767,7 +777,8 @@ class Run {
     }
   }
 
-  /// copies.md: what "is moved in keeps its setting". New files in such a folder need rings, too.
+  /// A moved folder can keep its setting. specification/files.md: "If the destination has the same number of copies or
+  /// fewer [...] nothing changes." New files in such a folder need rings, too.
   Task<std::set<std::uint64_t>> copies_of_moved_folders(client::Filesystem& filesystem) {
     std::set<std::uint64_t> counts;
     const std::set<InodeNumber> nodes = users_.names().nodes();
@@ -778,7 +789,8 @@ class Run {
     co_return counts;
   }
 
-  /// fault-model.md, "Nobody reads the damaged block": a scrub has it repaired.
+  /// specification/faults.md: "Each dataserver therefore scrubs: it reads everything that it stores, and has damaged
+  /// and lost blocks repaired."
   Task<void> check_scrub(Env& env, client::Filesystem& filesystem) {
     note(co_await scrub_all(env, cluster_, deadline_));
     co_await sleep_for(env.loop, 2s);
@@ -809,12 +821,12 @@ class Run {
     const Time merged_by = env.loop.now() + kMergesAwaitedIfFull;
     while (!inodes.empty() && journal_.failure.empty()) {
       const Result<protocol::Attributes> file = co_await filesystem.get_attributes(*inodes.begin());
-      // undo.md: "A merge pauses where that makes a short disk fuller."
+      // specification/undo.md: "A merge pauses if it would make a disk that is short of space fuller."
       const bool is_done = !file.ok() || file->below.empty() ||
                            journal_.excuse(env.loop.now() >= merged_by && journal_.full_disk_at + 2s > env.loop.now() &&
                                                journal_.was_holder_full(ranges_of(file->layout), env.loop.now()),
                                            "a file keeps its layers on a full disk");
-      // undo.md: after a mount's death "that merge waits for the next truncate".
+      // specification/undo.md: after a mount's death, "that last merge waits for the next truncation".
       if (journal_.excuse(!is_done && (file->mode & protocol::kHasStrays) != 0 && truncated != file->inode,
                           "a dead writer's file keeps its layers until a truncate")) {
         protocol::SetAttributesRequest request;
@@ -849,7 +861,8 @@ class Run {
     std::string left = co_await find_leftovers(env, cluster_, files, others, patience());
     files.insert(inodes.begin(), inodes.end());
     if (left.empty()) left = co_await find_unforgotten(env, cluster_, std::move(files));
-    // fault-model.md: a dataserver whose reserve is used up "records only the deletions that free something there".
+    // specification/faults.md: "Once its reserve is used up, it records only the deletions that free something on its
+    // own disk."
     if (!journal_.excuse(!left.empty() && must_make_room_for_records(), "deletions wait for space")) {
       note(left);
       co_return rings;

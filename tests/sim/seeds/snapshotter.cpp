@@ -38,8 +38,8 @@ bool has_holder_in_reserve(Cluster& cluster) {
   return false;
 }
 
-/// undo.md: "a snapshot with files that are open for writing" appears when their dataserver "is back or replaced".
-/// servers.md: it "is replaced by the others, if they have space".
+/// specification/undo.md: "A snapshot that contains files that are open for writing [...] appears when that dataserver
+/// is back or has been replaced". specification/faults.md: "a dataserver with enough space takes its place".
 bool lacks_space_to_replace(Cluster& cluster, const Journal& journal) {
   Ranges written = journal.shared.ranges();
   written.merge(ranges_of(journal.locked.layouts));
@@ -119,13 +119,15 @@ Task<void> Snapshotter::set_schedule(Loop& loop, client::Filesystem& filesystem,
   }
 }
 
-/// undo.md: a schedule "keeps the first one of each of the last so many" hours, and "reserves one more than it keeps".
+/// specification/undo.md: "A schedule keeps the first snapshot of each of the last N hours", and "reserves one more of
+/// these than it keeps".
 Task<void> Snapshotter::check_expiry(Loop& loop, client::Filesystem& filesystem) {
   for (const Time begun = loop.now(); journal_.failure.empty(); co_await sleep_for(loop, 1s)) {
     const Result<protocol::FolderReply> all = co_await list_all_snapshots(filesystem);
     const auto count = all.ok() ? std::ranges::count(all->snapshots, true, &protocol::SnapshotInfo::is_scheduled) : 0;
     if (count > 0 && count <= kScheduledKept + 1) co_return;
-    // undo.md: a snapshot is pending while a dataserver "is too full to catch up". Such ones "do not count yet".
+    // specification/undo.md: a snapshot "stays pending while a dataserver is too full to catch up", and "pending
+    // snapshots do not count yet".
     const auto is_shown = [](const auto& snapshot) { return snapshot.is_scheduled && !snapshot.is_pending; };
     const bool are_others_pending = count > 0 && std::ranges::count_if(all->snapshots, is_shown) <= kScheduledKept + 1;
     const bool is_overdue = loop.now() >= begun + kPendingAwaitedIfFull;
@@ -155,7 +157,7 @@ Task<void> Snapshotter::check_scheduled(client::Filesystem& filesystem) {
   const Result<std::string> wrong = co_await compare(filesystem, &kept);
   has_read_scheduled_ = has_read_scheduled_ || (wrong.ok() && wrong->empty());
   if (wrong.ok() && wrong->empty()) co_return;
-  // undo.md: "Once it is deleted, reads of its open files fail with ESTALE."
+  // specification/undo.md: "Once a snapshot is deleted, reads of its open files fail with ESTALE."
   const bool is_gone = wrong.ok() ? *wrong == kSnapshotIsGone
                                   : wrong.code() == ErrorCode::StaleHandle || wrong.code() == ErrorCode::NotFound;
   all = co_await list_all_snapshots(filesystem);
@@ -188,11 +190,11 @@ Task<void> Snapshotter::clone_from(client::Filesystem& filesystem, const Kept* k
     has_cloned_ = true;
     co_return;
   }
-  // undo.md, of layers: "A file with 32 is not cloned again".
+  // specification/undo.md: "A file that has 32 layers is not cloned again".
   const bool is_too_deep = cloned.code() == ErrorCode::TooManyLinks && file->below.size() >= protocol::kLayerCountMax;
   if (journal_.excuse(is_too_deep, "a file has too many layers for a clone")) co_return;
-  // undo.md: both must "have the same copies, block size and stripe", and the source's "dataservers must answer". The
-  // target may also have gone with the metaserver's power.
+  // specification/undo.md: "the source and the target must have the same copies, block size and stripe size [...] all
+  // dataservers of the source must answer". The target may also have gone with the metaserver's power.
   const bool may_differ = journal_.may_migrate(file->layout) || journal_.may_migrate(made_in);
   const bool is_refused = (cloned.code() == ErrorCode::InvalidArgument && may_differ) ||
                           (cloned.code() == ErrorCode::Busy && journal_.troubled_until >= begun);
@@ -240,7 +242,8 @@ Task<void> Snapshotter::take(client::Filesystem& filesystem) {
   protocol::FolderRequest request = folder_request(folder_op::CreateSnapshot{kept.name}, kept.folder + "/");
   const Time begun = journal_.now();
   const Result<protocol::FolderReply> made = co_await filesystem.ask_folder(std::move(request));
-  // undo.md: after a restart it is refused "until each mount has said what it writes".
+  // specification/undo.md: "After a restart of the metaserver, snapshots and clones are refused until each mount has
+  // either reported which files it is writing or lost its session."
   const bool is_refused = made.code() == ErrorCode::Busy;
   const bool is_unanswered = made.code() == ErrorCode::OutcomeUnknown || made.code() == ErrorCode::Unavailable;
   const bool has_reason = is_refused ? journal_.is_leader_new(begun) : is_unanswered;
@@ -249,7 +252,8 @@ Task<void> Snapshotter::take(client::Filesystem& filesystem) {
   if (journal_.excuse(is_refused, "a snapshot is refused")) co_return;
   // Without an answer it may be there or not.
   kept.is_shown = made.ok() && !made->snapshots.at(0).is_pending;
-  // undo.md: "Its moment is fixed", also while it is pending. Nothing that is written from now on is in it.
+  // specification/undo.md: "Its moment is already fixed", also while it is pending. Nothing that is written from now on
+  // is in it.
   if (made.ok())
     for (Before& before : kept.files) before.last = before.file->model.mark();
   if (kept.is_shown) fix_moment(kept);
@@ -269,7 +273,7 @@ std::string Snapshotter::next_folder() const {
   return folder == kNamesFolder && journal_.name_trees.empty() ? "" : folder;
 }
 
-/// undo.md: "so that no backup takes it for unchanged".
+/// specification/undo.md: "so that no backup program mistakes it for unchanged".
 void Snapshotter::check_mtimes(const Kept& earlier, const Kept& later) {
   for (const auto& [path, bytes] : later.contents) {
     if (path.starts_with(Mirrorer::kFolder)) continue;
@@ -330,7 +334,7 @@ void Snapshotter::note_names(const Kept& kept) {
   seen_names_.push_back(std::move(seen));
 }
 
-/// undo.md: it has "the names as of one moment".
+/// specification/undo.md: "A snapshot has all names as they were at one moment".
 void Snapshotter::check_names() {
   const auto& trees = journal_.name_trees;
   for (const SeenNames& seen : seen_names_) {
@@ -340,7 +344,7 @@ void Snapshotter::check_names() {
       return false;
     };
     if (is_found_from(seen.first)) continue;
-    // fault-model.md: "The changes of names in the last 50 ms may be lost".
+    // specification/faults.md: "Metadata operations of the last 50 ms may be lost".
     if (!journal_.excuse(seen.may_be_older && is_found_from(0), "names may be older after the metaserver lost power"))
       journal_.fail(fmt::format("snapshot {} has names that were not there together", seen.snapshot));
   }
@@ -487,7 +491,7 @@ Task<void> Snapshotter::clear(Loop& loop, client::Filesystem& filesystem) {
   for (;;) {
     const Result<protocol::FolderReply> all = co_await list_all_snapshots(filesystem);
     if (all.ok() && std::ranges::none_of(all->snapshots, &protocol::SnapshotInfo::is_pending)) break;
-    // undo.md: "So it is while one is too full to catch up".
+    // specification/undo.md: "A snapshot also stays pending while a dataserver is too full to catch up."
     const bool is_overdue = loop.now() >= deadline - kSettlesWithin + kPendingAwaitedIfFull;
     if (journal_.excuse(all.ok() && is_overdue && may_wait_for_space(cluster_, journal_), "a snapshot waits for space"))
       break;

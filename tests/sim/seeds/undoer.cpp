@@ -191,7 +191,8 @@ Task<Result<std::string>> Undoer::compare_versions(client::Filesystem& filesyste
     const auto had = std::ranges::find_if(versions_, [&](const auto& version) { return version.second == content; });
     if (had == versions_.end() || (had->first != inode && versions_.contains(inode)))
       co_return std::string("a version has other bytes than it had");
-    // undo.md: those of snapshots "stand among the others by their times", and restoring one "makes a clone".
+    // specification/undo.md: versions from snapshots "are sorted among the other versions by their timestamps", and
+    // "restoring a version from a snapshot makes a clone".
     if (left.erase(inode) == 0 &&
         !journal_.excuse((may_be_gone || has_restored_by_wrong_clock_) && !versions_.contains(inode),
                          "a version was restored from a snapshot"))
@@ -260,7 +261,8 @@ Task<Result<std::string>> Undoer::compare(client::Filesystem& filesystem) {
   if (tree.ok()) {
     MENDFS_CO_TRY(found, co_await list_tree(filesystem, tree->inode));
   }
-  // undo.md: "When a dataserver has less than 20 % free, files with blocks on it leave the trash early".
+  // specification/undo.md: "Files that have blocks on a dataserver are purged early only in the three cases below." In
+  // each of them, DiskWatch has seen a disk that is short of space.
   const bool was_short = sums.incomplete_until != 0 || may_lack_early_expiries_;
   if (was_short && journal_.short_disk_at < Time(0)) co_return std::string("it has given way, and no disk was short");
   for (const auto& entry : made_) {
@@ -294,8 +296,8 @@ Task<void> Undoer::check(client::Filesystem& filesystem) {
 
 Task<void> Undoer::check_expiry(Loop& loop, client::Filesystem& filesystem, Time deadline) {
   if (options_.kept_elsewhere > kSettlesWithin) co_return;
-  // undo.md: "If the clock was set back between a folder's files and the folder itself, the empty folder stays so
-  // much longer. So do deleted folders above it."
+  // specification/undo.md: "If the clock was set back between the deletion of a folder's files and the deletion of the
+  // folder itself, the empty folder stays in the trash longer by that amount. So do the deleted folders above it."
   const auto is_prolonged = [this](const protocol::TrashEntry& entry) {
     const Duration longer = Duration(entry.until - entry.time) - options_.kept_elsewhere;
     return S_ISDIR(entry.mode) && longer > 0s && longer <= journal_.clock_set_back();

@@ -16,7 +16,8 @@
 
 namespace mendfs::sim {
 
-/// undo.md: "A name keeps 10 versions: the oldest, and the 9 newest." Those of snapshots do not count.
+/// specification/undo.md: "A name keeps 10 versions in the trash: the oldest and the 9 newest." Those of snapshots do
+/// not count.
 bool is_oldest_of_full_list(InodeNumber inode, std::vector<protocol::TrashEntry> versions);
 
 class Undoer {
