@@ -254,8 +254,9 @@ TEST_CASE("an empty filesystem uses nothing, and what is free can be written", "
   CHECK(cluster->call(request).reply.free_bytes == 900 * 16 / 17);
   cluster->node(2).free_bytes = 10;
   cluster->world().run_for(2s);
-  CHECK(cluster->call(request).reply.total_bytes == 605 * 16 / 17);
-  CHECK(cluster->call(request).reply.free_bytes == 605 * 16 / 17);
+  // Now that one disk is full, a new file cannot be relied on to reach the last 32nd of the others.
+  CHECK(cluster->call(request).reply.total_bytes == 605 * 31 / 32 * 16 / 17);
+  CHECK(cluster->call(request).reply.free_bytes == 605 * 31 / 32 * 16 / 17);
 }
 
 TEST_CASE("a disk that dataservers share counts once", "[ring]") {
