@@ -23,7 +23,7 @@ Step step_for(StepKind kind, const char* words, const Address& address) {
 }
 
 Step wait_for_vote(const Address& address) {
-  return step_for(StepKind::Wait, "wait until the metaserver {} has all names", address);
+  return step_for(StepKind::Wait, "wait until the metaserver {} has all metadata", address);
 }
 
 void add_member(std::vector<Step>& steps, const Address& address) {
@@ -305,7 +305,7 @@ std::string describe_protection(const ClusterView& view) {
   if (host_count == 1)
     gaps.emplace_back("All copies are on one host. They survive the loss of a disk, but not of the host.");
   if (view.members.size() == 1)
-    gaps.push_back(fmt::format("The only metaserver is on {}, and nothing works while that is off.",
+    gaps.push_back(fmt::format("The only metaserver is on {}, and nothing works while that host is offline.",
                                view.members[0].address.host));
   if (view.members.size() == 2) gaps.emplace_back("There are two metaservers, and nothing works while one is off.");
   const auto learner = std::ranges::find(view.members, false, &ClusterView::Metaserver::votes);

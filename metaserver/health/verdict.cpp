@@ -48,6 +48,8 @@ class Judge {
   }
 
   std::vector<Finding> findings() && {
+    // This comes first, since outdated metadata makes intact files and running dataservers look lost.
+    if (!health_.read_only.empty()) add(Bad, "metaservers", "Nothing can be changed", health_.read_only + ".");
     judge_files();
     judge_metaservers();
     for (const Health::Dataserver& server : health_.dataservers) judge_presence(server);
@@ -88,7 +90,9 @@ class Judge {
     const bool has_no_source = std::ranges::any_of(health_.ranges, &Health::Copies::has_no_source);
     if (health_.unreadable_files > 0)
       add(Bad, "files", counted(health_.unreadable_files, "file", "files") + " cannot be read",
-          has_no_source
+          !health_.read_only.empty()
+              ? "Delete none of them: they may be intact. Repair the metadata first, as said above."
+          : has_no_source
               ? "`mend damaged` lists them. Delete none yet: their blocks may come back, as said below."
               : "`mend damaged` lists them. Bring back the dataservers that are offline, including any that were "
                 "drained or replaced meanwhile. If none is offline, delete the files, and restore them from a backup.");
@@ -130,7 +134,6 @@ class Judge {
   }
 
   void judge_metaservers() {
-    if (!health_.read_only.empty()) add(Bad, "metaservers", "Nothing can be changed", health_.read_only + ".");
     if (health_.free_bytes && *health_.free_bytes < kMetaserverFullBelow)
       add(Bad, "metaservers", "The disk of the metaserver that leads is full",
           "Metadata operations, such as creating a file, fail with ENOSPC once its log is full. Free some space on "

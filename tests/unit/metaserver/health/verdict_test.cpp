@@ -230,6 +230,14 @@ TEST_CASE_METHOD(WellCluster, "writes that wait for long are not well", "[verdic
   CHECK(worst().title == "Writes at dataserver 1 wait for dataserver 2");
 }
 
+TEST_CASE_METHOD(WellCluster, "outdated metadata is named first, and nobody is told to delete files", "[verdict]") {
+  health.unreadable_files = 134;
+  CHECK_THAT(worst().advice, Contains("delete the files"));
+  health.read_only = "metadata older than data";
+  CHECK(worst().title == "Nothing can be changed");
+  for (const auto& finding : judge(health).findings) CHECK_THAT(finding.advice, !Contains("delete the files"));
+}
+
 TEST_CASE_METHOD(WellCluster, "each trouble of the metaservers is named", "[verdict]") {
   health.metaservers[2].votes = false;
   CHECK(worst().title == "The metaserver at m2:1 is catching up");
