@@ -15,6 +15,7 @@ constexpr Duration kFrameWaitsMax = std::chrono::milliseconds(200);
 /// Under a limit, a second's bytes go in so many writes.
 constexpr std::uint64_t kWritesPerSecond = 20;
 constexpr std::size_t kFailureSizeMax = 8192;
+constexpr std::size_t kEmptyLinesMax = 100;
 
 Error about_stream(const Error& error) { return {error.code, "the stream cannot be used: " + error.message}; }
 
@@ -43,7 +44,14 @@ Task<Result<bool>> Wire::read_more() {
   Error error = about_stream(fed.error());
   if (is_first && !kStreamMagic.starts_with(std::string_view(bytes).substr(0, kStreamMagic.size()))) {
     has_foreign_beginning_ = true;
-    error.message += explain_foreign_beginning(bytes);
+    // A greeting often begins with an empty line, which can arrive before its text.
+    std::string beginning = bytes;
+    while (beginning.find_first_not_of("\r\n") == std::string::npos && beginning.size() < kEmptyLinesMax) {
+      const Result<std::string> more = co_await pipe_.read();
+      if (!more.ok() || more->empty()) break;
+      beginning += *more;
+    }
+    error.message += explain_foreign_beginning(beginning);
   }
   co_return error;
 }

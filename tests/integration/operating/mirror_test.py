@@ -116,7 +116,7 @@ class Mirror(Scenario):
 
     def test_a_remote_shell_that_prints_is_named(self):
         for rest in ("exec mend mirror-end", "exit 1"):
-            self.second.authorize(f'command="echo; echo Welcome to site2; {rest}"')
+            self.second.authorize(f'command="echo; sleep 0.2; echo Welcome to site2; {rest}"')
             self.assertRegex(self.refusal(self.first.command(*self.push()))[1], 'first line is "Welcome to site2".*bashrc')
 
     def test_a_silent_host_is_given_up_and_no_progress_line_precedes_its_answer(self):
