@@ -5,6 +5,7 @@ from installed import DISKS, MNT, InstalledScenario
 from processes import eventually
 
 CURL = "curl -sS --noproxy '*'"
+AS_NOBODY = "setpriv --reuid 65534 --regid 65534 --clear-groups "
 IS_OFF = "fault injection is off"
 
 
@@ -27,13 +28,13 @@ class FaultInjection(InstalledScenario):
         eventually(lambda: h1.attempt(f"{CURL} -f http://127.0.0.1:5000/health").returncode == 0, "the gateway listens")
         self.assertIn(IS_OFF, h1.type(f"{CURL} -X POST http://127.0.0.1:5000/api/nodes/node1/kill"))
         self.until_well(h1)
-        self.assertIn("<fault>", h1.type(call(9100, "surfstore.getfileinfomap")))
+        self.assertIn("<fault>", h1.type(AS_NOBODY + call(9100, "surfstore.getfileinfomap")))
 
         h1.switch_off()
         h1.switch_on(first="sed -i 's/^#lab = true/lab = true/' /etc/mendfs/metaserver.conf /etc/mendfs/dataserver.conf")
         self.until_well(h1)
         h1.type("corrupt h1:2222 /file")
-        self.assertNotIn("<fault>", h1.type(call(9100, "surfstore.getfileinfomap")))
+        self.assertNotIn("<fault>", h1.type(AS_NOBODY + call(9100, "surfstore.getfileinfomap")))
         self.assertIn("<boolean>1</boolean>", h1.type(call(9100, "surfstore.crash")))
 
 
