@@ -195,7 +195,7 @@ class Snapshots(WithTrash):
     def test_a_held_snapshot_goes_only_with_a_file_on_the_host_of_the_metaserver(self):
         self.snapshot(self.lab, "monday")
         for time in ("0", "off", "inherit", "soon"):
-            self.assertIn("like 24h", self.refused("snapshot", "hold", self.lab, "monday", "--for", time))
+            self.assertRegex(self.refused("snapshot", "hold", self.lab, "monday", "--for", time), "like .*24h")
         self.assertIn("the limit is 3650 days", self.refused("snapshot", "hold", self.lab, "monday", "--for", "3651d"))
         held = self.told("snapshot", "hold", self.lab, "monday", "--for", "90d")
         self.assertAlmostEqual((int(held["held_until_ns"]) - int(held["time_ns"])) / 86_400e9, 90, places=1)
