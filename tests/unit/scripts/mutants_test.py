@@ -54,7 +54,7 @@ class Mutants(unittest.TestCase):
         self.write("unit_grep", '#!/bin/sh\n! grep -q "$1" build/product\n', 0o755)
         self.write("CTestTestfile.cmake", TESTS)
         self.write(".gitignore", "/build/\n")
-        for name in ("mutants", "lint", "lint_tools.py", "lint_coroutines.py", "lint_words.py"):
+        for name in ("mutants", "lint", "lint_tools.py", "lint_coroutines.py", "lint_words.py", "lint_links.py"):
             shutil.copy(ROOT / "scripts" / name, self.root / "scripts")
         self.git("init")
         self.commit("right")
