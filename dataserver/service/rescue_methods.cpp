@@ -6,6 +6,7 @@
 
 #include "dataserver/service/adoption.h"
 #include "dataserver/service/obedience.h"
+#include "env/addresses.h"
 #include "protocol/common/timing.h"
 #include "protocol/control/control_call.h"
 #include "protocol/meta/metaservers.h"

@@ -354,7 +354,8 @@ struct HandedOver : Delegated {
   void write_on(Mount& mount, client::HandleId handle, std::uint64_t offset, const std::string& text) {
     client::PreparedWrite bytes =
         client::prepare_write(offset, Buffer::copy_of(bytes_of(text)), client::block_size_of(handle));
-    REQUIRE(run(world, mount.filesystem->write(handle, std::move(bytes))).ok());
+    const auto written = run(world, mount.filesystem->write(handle, std::move(bytes)));
+    REQUIRE(written.ok());
   }
   void close_on(Mount& mount, client::HandleId handle) {
     REQUIRE(run(world, mount.filesystem->flush(handle)).ok());

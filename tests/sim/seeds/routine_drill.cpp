@@ -103,7 +103,7 @@ Task<Result<void>> RoutineDrill::make_owned(std::string path, std::uint32_t mode
   protocol::SetAttributesRequest owner;
   owner.inode = inode;
   owner.uid = owner.gid = uid;
-  MENDFS_CO_TRY_VOID(co_await filesystem_->set_attributes(std::move(owner)));
+  MENDFS_CO_TRY_VOID(co_await filesystem_->set_attributes(owner));
   co_return Result<void>();
 }
 
@@ -148,7 +148,7 @@ Task<Result<void>> RoutineDrill::try_to_weaken(std::uint32_t uid) {
   protocol::SetAttributesRequest owner;
   owner.inode = lab.inode;
   owner.uid = uid;
-  MENDFS_CO_TRY_VOID(co_await filesystem_->set_attributes(std::move(owner)));
+  MENDFS_CO_TRY_VOID(co_await filesystem_->set_attributes(owner));
   const std::uint32_t colleague = kAdministrator + kUserCount - 1;
   const std::string draft = home_in_lab(colleague) + "/draft";
   MENDFS_CO_TRY_VOID(co_await make_owned(draft, S_IFREG | 0666, colleague));
