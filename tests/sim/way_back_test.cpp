@@ -343,6 +343,34 @@ TEST_CASE_METHOD(Restores, "a restore keeps the zeros that a truncate has added"
   if (is_frozen) CHECK(frozen("monday/base") == base);
 }
 
+TEST_CASE_METHOD(Restores, "a write beyond the end that failed for space adds no zeros in a restore", "[way_back]") {
+  const std::string checkpoint = make_checkpoint();
+  const InodeNumber inode = run(world, filesystem->lookup(kRootInode, "base"))->inode;
+  client::OpenFlags flags;
+  flags.write = true;
+  const Result<client::Opened> opened = run(world, filesystem->open(inode, flags));
+  REQUIRE(opened.ok());
+  // The primary stores the block, and the other replica has no space for it.
+  const std::uint64_t offset = 3 * kSize + 7;
+  const Range range = range_of(offset / kBlockSizeDefault, opened->attributes.layout);
+  SimDisk& full = cluster.data(cluster.complete_holders().at(range).back()).disk();
+  full.set_fault([](DiskOperation operation, const std::string&) -> std::optional<Error> {
+    if (operation != DiskOperation::Write) return std::nullopt;
+    return Error{ErrorCode::NoSpace, "no space left on device"};
+  });
+  const std::string bytes(100, 'X');
+  const Buffer buffer = Buffer::copy_of(bytes_of(bytes));
+  client::PreparedWrite prepared = client::prepare_write(offset, buffer, kBlockSizeDefault);
+  REQUIRE(run(world, filesystem->write(opened->handle, std::move(prepared))).ok());
+  REQUIRE(run(world, filesystem->fsync(opened->handle, false)).code() == ErrorCode::NoSpace);
+  filesystem->release(opened->handle);
+  full.set_fault({});
+  world.run_for(10s);
+  const std::string before = content("base");
+  go_to(checkpoint);
+  CHECK(in_short(content("base")) == in_short(before));
+}
+
 TEST_CASE_METHOD(Restores, "a restore waits until the dataservers have heard of the last truncate", "[way_back]") {
   const std::string checkpoint = make_checkpoint();
   // They are told once a second.

@@ -187,11 +187,11 @@ void FileWrites::end_at(std::uint64_t offset) {
 }
 
 bool FileWrites::has_strays(std::uint64_t known_size) const {
-  return given_up_ && std::max(settled_end(), unsure_end_) > std::max(given_up_->from, known_size);
+  return given_up_ && std::max(settled_end(), unsure_end_) > kept_end(known_size);
 }
 
 void FileWrites::end_cutting_off(std::uint64_t known_size) {
-  const std::uint64_t end = std::max(given_up_->from, known_size);
+  const std::uint64_t end = kept_end(known_size);
   limit_settled_end(end);
   unsure_end_ = std::min(unsure_end_, end);
   given_up_.reset();

@@ -135,8 +135,12 @@ class FileWrites {
   std::uint64_t give_up_count() const { return give_up_count_; }
   /// True for one caller, who has to cut off what may be stored.
   bool begin_cutting_off() { return given_up_ && !std::exchange(given_up_->is_handled, true); }
-  /// Where the file is to end. Requires: has_given_up().
-  std::uint64_t given_up_from() const { return given_up_->from; }
+  /// Where to cut: the size that the file keeps. That is before the first byte that was given up if the write began
+  /// beyond the end of the file. A restore takes the position of a cut for a size that the file has had.
+  /// Requires: has_given_up().
+  std::uint64_t kept_end(std::uint64_t known_size) const {
+    return std::max(known_size, std::min(end_, given_up_->from));
+  }
   /// Whether some server may have stored bytes beyond it.
   bool has_strays(std::uint64_t known_size) const;
   /// They are cut off, or had to stay.

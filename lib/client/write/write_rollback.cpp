@@ -1,6 +1,5 @@
 #include "client/write/write_rollback.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "base/assert.h"
@@ -21,11 +20,11 @@ Task<void> WriteRollback::truncate(File file) {
     }
     const Mutex::Lock lock = co_await file->metadata.lock();
     MENDFS_ASSERT(!file->is_being_cut());  // a user's truncate holds the lock, too
-    const std::uint64_t from = file->writes().given_up_from();
+    const std::uint64_t end = file->writes().kept_end(file->attributes().size);
     if (file->writes().has_strays(file->attributes().size) && !file->is_gone()) {
       protocol::AbandonRequest request;
       request.inode = file->inode;
-      request.size = std::max(from, file->attributes().size);
+      request.size = end;
       auto answer = co_await meta_.call(request, file->inode);
       if (answer) {
         cache_.forget_given(file->inode);
@@ -34,7 +33,7 @@ Task<void> WriteRollback::truncate(File file) {
       }
     }
     // More was given up meanwhile.
-    if (file->writes().given_up_from() < from) continue;
+    if (file->writes().kept_end(file->attributes().size) < end) continue;
     writer_.end_cutting_off(file);
   }
   writer_.send_now(file);

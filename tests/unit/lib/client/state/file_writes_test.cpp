@@ -76,7 +76,7 @@ TEST_CASE("a file ends before the first byte that was given up, and one caller c
   writes.give_up(range_of(1, kLayout), message.pieces, visible_end, 0);
   CHECK(writes.end() == 512);
   CHECK(writes.committed_end() == 0);
-  CHECK(writes.given_up_from() == 512);
+  CHECK(writes.kept_end(0) == 512);
   CHECK(writes.has_strays(0));
   CHECK(writes.begin_cutting_off());
   CHECK_FALSE(writes.begin_cutting_off());

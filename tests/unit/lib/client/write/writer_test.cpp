@@ -293,6 +293,21 @@ TEST_CASE("what only some of the servers had space for is given up too, and cut 
   CHECK_FALSE(mount.cluster.names.abandoned.empty());
 }
 
+// A restore takes the position of a cut for a size that the file has had.
+TEST_CASE("a write beyond the end that was given up is cut off at the size that the file keeps", "[client]") {
+  Mounted mount;
+  const Opened file = mount.create("a");
+  mount.write(file.handle, 0, pattern(100, 1));
+  if (GENERATE(false, true)) mount.flush(file.handle);
+  mount.cluster.world.run_for(100ms);
+  for (FakeStore& store : mount.cluster.stores)
+    store.write_refusal = Error{ErrorCode::PartlyStored, "server 1 is full"};
+  mount.write(file.handle, 41419, pattern(4000, 2));
+  CHECK(mount.cluster.run(mount.filesystem->flush(file.handle)).code() == ErrorCode::NoSpace);
+  CHECK(mount.cluster.run(mount.filesystem->get_attributes(file.attributes.inode))->size == 100);
+  CHECK(mount.cluster.names.inodes.at(file.attributes.inode).cuts.limit_for(0) == 100);
+}
+
 TEST_CASE("a partly stored write is cut off although it was sent anew before it was given up", "[client]") {
   Mounted mount;
   const Opened file = mount.create("a");
