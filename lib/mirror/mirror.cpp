@@ -99,10 +99,13 @@ class SourceEnd {
   Task<Result<Snapshot>> send_new(PathSet whole) {
     const Duration period(std::min(wishes_.every, protocol::kHoldMax));
     const Duration patience = std::max(period, kReceivingSourceWait);
-    MENDFS_CO_TRY(Snapshot snapshot, co_await take_whole(folder_, kMirrorPrefix, suffix(), target_names_, patience));
-    Sending sending{snapshot};
+    Sending sending;
     sending.whole = std::move(whole);
     if (!offer_.snapshots.empty()) set_base(sending, offer_.snapshots.back().key);
+    const InodeNumber base = sending.base ? sending.base->top : 0;
+    MENDFS_CO_TRY(Snapshot snapshot,
+                  co_await take_whole(folder_, base, kMirrorPrefix, suffix(), target_names_, patience));
+    sending.snapshot = snapshot;
     MENDFS_CO_TRY_VOID(co_await send_one(std::move(sending)));
     co_return snapshot;
   }
@@ -181,16 +184,23 @@ Task<Result<std::vector<Report>>> run_role(Loop& loop, client::Filesystem& files
   co_return reports;
 }
 
+Task<Result<void>> check_whole(Folder& folder, InodeNumber base, Snapshot snapshot) {
+  std::string subject = "the folder";
+  if (!snapshot.is_partial) {
+    MENDFS_CO_TRY(const std::optional<std::string> below,
+                  co_await find_partly_received_below(folder, base, snapshot.top));
+    if (!below) co_return Result<void>();
+    subject = "its subfolder " + *below;
+  }
+  co_return Error{ErrorCode::Refused,
+                  fmt::format("{}: {} was taken when {} had only partly received a snapshot, so it mixes old "
+                              "and new files. Send another snapshot",
+                              folder.path(), snapshot.name, subject)};
+}
+
 Task<Result<Report>> send_named(Folder& folder, Wire& wire, Wishes wishes, std::string snapshot, std::string since) {
   Sending sending;
   MENDFS_CO_TRY(Snapshot named, co_await folder.snapshot(std::move(snapshot)));
-  MENDFS_CO_TRY(const std::optional<PartlyReceived> below, co_await find_partly_received_below(folder, named.top));
-  const std::string subject = below ? "its subfolder " + below->path : "the folder";
-  if (named.is_partial || below)
-    co_return Error{ErrorCode::Refused,
-                    fmt::format("{}: {} was taken when {} had only partly received a snapshot, so it mixes old "
-                                "and new files. Send another snapshot",
-                                folder.path(), named.name, subject)};
   MENDFS_CO_TRY(sending.snapshot, co_await trace_to_first_site(folder, std::move(named)));
   if (!since.empty()) {
     MENDFS_CO_TRY(Snapshot base, co_await folder.snapshot(std::move(since)));
@@ -200,6 +210,8 @@ Task<Result<Report>> send_named(Folder& folder, Wire& wire, Wishes wishes, std::
     if (earlier.attributes.change >= later.attributes.change)
       co_return Error{ErrorCode::InvalidArgument, "--since needs a snapshot from before the one that is sent"};
   }
+  const InodeNumber base_top = sending.base ? sending.base->top : 0;
+  MENDFS_CO_TRY_VOID(co_await check_whole(folder, base_top, sending.snapshot));
   sending.wants_total = wishes.wants_total;
   wire.limit(wishes.bytes_per_second);
   MENDFS_CO_TRY(Report report, co_await send_stream(folder, wire, std::move(sending)));

@@ -31,6 +31,12 @@ bool is_passing(ErrorCode code) {
   return code == ErrorCode::Busy || code == ErrorCode::Unavailable || code == ErrorCode::OutcomeUnknown;
 }
 
+std::vector<std::string> steps_of(const std::string& path) {
+  std::vector<std::string> names = names_in(path);
+  std::erase_if(names, [](const std::string& name) { return name.empty() || name == "."; });
+  return names;
+}
+
 }  // namespace
 
 bool has_progress_note(const SeenFile& folder) {
@@ -97,8 +103,7 @@ Task<Result<Folder>> Folder::open(Loop& loop, client::Filesystem& files, std::st
   if (level_in_use() < kStreamLevel)
     co_return Error{ErrorCode::NotSupported, "this needs format version 18: run mend upgrade finish first"};
   if (!path.starts_with('/')) co_return Error{ErrorCode::InvalidArgument, path + ": a path begins with a slash here"};
-  std::vector<std::string> names = names_in(path);
-  std::erase_if(names, [](const std::string& name) { return name.empty() || name == "."; });
+  const std::vector<std::string> names = steps_of(path);
   Folder folder(loop, files, std::move(path));
   MENDFS_CO_TRY(protocol::SeeRequest::Answer at, co_await files.see(kRootInode));
   folder.cluster_ = at.cluster;
@@ -123,6 +128,13 @@ Task<Result<Folder>> Folder::open(Loop& loop, client::Filesystem& files, std::st
     folder.inodes_from_root_.push_back(folder.inode_);
   }
   co_return folder;
+}
+
+std::string Folder::path_below(std::size_t depth) const {
+  const std::vector<std::string> names = steps_of(path_);
+  std::string below;
+  for (; depth < names.size(); ++depth) below += "/" + names[depth];
+  return below;
 }
 
 std::uint32_t Folder::tag() const { return static_cast<std::uint32_t>(checksum64(bytes_of(pack(cluster_)), inode_)); }

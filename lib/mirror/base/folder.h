@@ -69,6 +69,8 @@ class Folder {
   InodeNumber inode() const { return inode_; }
   /// The root is the first, and this folder is the last.
   const std::vector<InodeNumber>& inodes_from_root() const { return inodes_from_root_; }
+  /// Returns the path of this folder from the one at this index of inodes_from_root().
+  std::string path_below(std::size_t depth) const;
   /// Tells this folder from those of all filesystems, as far as 32 bits can.
   std::uint32_t tag() const;
 

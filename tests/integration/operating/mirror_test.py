@@ -96,6 +96,31 @@ class Mirror(Scenario):
         self.assertLess(rest["bytes"], 12 * MIB)
         self.assert_arrived(rest)
 
+    def test_a_mirror_of_a_folder_above_a_target_passes_on_no_half_of_its_first_run(self):
+        (self.lab / "image").write_bytes(content_of(8 * MIB))
+        backups = self.second.mnt / "backups"
+        (backups / "groups").mkdir(parents=True)
+        inward = ["mirror", "/lab", "site2:/backups/groups/lab", "--ssh", self.second.ssh()]
+        onward = ["mirror", "/backups", "site1:/third", "--ssh", self.first.ssh()]
+        self.second.answer(*onward)
+        self.second.answer("snapshot", "create", "/backups", "before")
+        with subprocess.Popen(self.first.command(*inward, "--bwlimit", "500K")) as run:
+            eventually((backups / "groups/lab/image").exists, "the first run has begun")
+            run.send_signal(signal.SIGKILL)
+        self.second.answer("snapshot", "create", "/backups", "halfway")
+        passed_on = os.listdir(self.first.mnt / "third/.snap")
+        self.assertIn("subfolder /groups/lab has only partly received", self.refusal(self.second.command(*onward))[1])
+        self.assertEqual(os.listdir(self.first.mnt / "third/.snap"), passed_on)
+
+        self.first.answer(*inward)
+        # The snapshot itself shows where the target was.
+        (backups / "groups/lab").rename(backups / "moved")
+        for since in ([], ["--since", "before"]):
+            self.assertIn("subfolder /groups/lab had only partly received",
+                          self.refusal(self.second.command("send", "/backups", "halfway", *since))[1])
+        self.second.answer(*onward)
+        self.assertEqual(tree_of(self.first.mnt / "third/moved"), tree_of(self.lab))
+
     def test_no_path_meets_a_shell(self):
         self.lab.rename(self.first.mnt / ODD_NAME)
         self.first.answer("mirror", f"/{ODD_NAME}", f"site2:/{ODD_NAME}", "--ssh", self.second.ssh())

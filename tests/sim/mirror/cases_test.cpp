@@ -453,6 +453,16 @@ TEST_CASE_METHOD(Sites, "a snapshot that is passed on still says what it lacks",
   CHECK(mirrored({}, "/copy", "/fourth").problems == Names{"/a: it has not arrived"});
 }
 
+TEST_CASE_METHOD(Sites, "a subfolder that is passed on says what it lacks, and not what its neighbours lack",
+                 "[cases]") {
+  for (const char* path : {"/lab/damaged", "/lab/whole"}) folder(path);
+  file("/lab/damaged/a", "bytes");
+  destroy("/lab/damaged/a");
+  mirrored();
+  CHECK(mirrored({}, "/copy/damaged", "/third").problems == Names{"/a: it has not arrived"});
+  CHECK(mirrored({}, "/copy/whole", "/fourth").problems.empty());
+}
+
 TEST_CASE_METHOD(Sites, "a hard link that comes from outside the folder arrives as one", "[cases]") {
   protocol::LinkRequest link;
   link.parent = folder("/outside");
@@ -620,10 +630,12 @@ TEST_CASE_METHOD(Chain, "a chain of mirrors passes on no half-received state", "
   CHECK(snapshots("/copy") == Names{first});
   take("halfway", "/copy");
   std::string stream;
-  const auto halfway = with_stream(stream, [&](Loop& loop, client::Filesystem& own, mirror::Wire& wire) {
-    return mirror::send(loop, own, wire, {true, "/copy", {}}, "halfway", "");
-  });
-  CHECK_THAT(refusal_in(halfway), Contains("only partly received"));
+  for (const char* path : {"/copy", "/copy/sub"}) {
+    const auto halfway = with_stream(stream, [&](Loop& loop, client::Filesystem& own, mirror::Wire& wire) {
+      return mirror::send(loop, own, wire, {true, path, {}}, "halfway", "");
+    });
+    CHECK_THAT(refusal_in(halfway), Contains("only partly received"));
+  }
   std::string whole = first;
   SECTION("until the run is finished") { whole = mirrored().snapshot; }
   SECTION("until the folder is rolled back") {
@@ -683,10 +695,11 @@ TEST_CASE_METHOD(Chain, "a chain of mirrors with timers waits for the run before
 TEST_CASE_METHOD(Chain, "a chain of mirrors counts the age from the first site until somebody works at the second",
                  "[cases]") {
   world.run_for(1h);
-  REQUIRE(pass_on().ok());
+  const std::string source = GENERATE("/copy", "/copy/sub");
+  REQUIRE(mirror({}, 1h, source, "/third").ok());
   CHECK(hours_behind() == 1);
-  file("/copy/own", "written after a failover");
-  REQUIRE(pass_on().ok());
+  file(source + "/own", "written after a failover");
+  REQUIRE(mirror({}, 1h, source, "/third").ok());
   CHECK(hours_behind() == 0);
   CHECK(read("/third/own") == "written after a failover");
 }
