@@ -2,6 +2,7 @@
 
 #include <chrono>
 
+#include "fuseclient/system/process.h"
 #include "protocol/meta/snapshot_numbers.h"
 
 namespace mendfs::fuse {
@@ -27,10 +28,15 @@ Result<void> check_not_stale(const client::Filesystem& fs, const protocol::Attri
   return {};
 }
 
-Task<Result<void>> check_not_stale(client::Filesystem& fs, InodeNumber inode) {
+Task<Result<void>> check_may_open(Requests& requests, pid_t thread, InodeNumber inode) {
+  client::Filesystem& fs = requests.filesystem();
   const WallTime asked = fs.metaserver_time();
   MENDFS_CO_TRY(const protocol::Attributes attributes, co_await fs.get_attributes(inode));
-  co_return check_not_stale(fs, attributes, asked);
+  MENDFS_CO_TRY_VOID(check_not_stale(fs, attributes, asked));
+  if (!is_deleted(attributes) || fs.is_open(inode)) co_return Result<void>();
+  const SystemCall call = co_await requests.call_of(thread);
+  if (call == SystemCall::OpenByHandle) co_return deleted_inode();
+  co_return Result<void>();
 }
 
 }  // namespace mendfs::fuse

@@ -22,7 +22,7 @@ using client::Filesystem;
 void opendir(fuse_req_t request, fuse_ino_t inode, fuse_file_info* file) {
   file->fh = Session::of(request).directories().new_handle();
   Requests::of(request).start(
-      request, [inode](Filesystem& fs) { return check_not_stale(fs, inode); },
+      request, [&](Filesystem&) { return check_may_open(Requests::of(request), fuse_req_ctx(request)->pid, inode); },
       [file = *file](fuse_req_t opened) { fuse_reply_open(opened, &file); });
 }
 

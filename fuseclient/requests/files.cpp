@@ -19,9 +19,9 @@ namespace {
 using client::Filesystem;
 
 /// The kernel's second attempt comes without a name to check, and may stem from the file handle of a deleted file.
-Task<Result<client::Opened>> open_again(Filesystem& fs, InodeNumber inode, client::OpenFlags flags) {
-  MENDFS_CO_TRY_VOID(co_await check_not_stale(fs, inode));
-  co_return co_await fs.open_found(inode, flags);
+Task<Result<client::Opened>> open_again(Requests& requests, pid_t thread, InodeNumber inode, client::OpenFlags flags) {
+  MENDFS_CO_TRY_VOID(co_await check_may_open(requests, thread, inode));
+  co_return co_await requests.filesystem().open_found(inode, flags);
 }
 
 /// Runs an operation that changes the content of a file. It has not started yet.
@@ -34,8 +34,9 @@ Task<Result<T>> change_content(Filesystem& fs, InodeNumber inode, Caller caller,
 void open(fuse_req_t request, fuse_ino_t inode, fuse_file_info* file) {
   Requests::of(request).start_open(
       request,
-      [inode, flags = to_open_flags(file->flags)](Filesystem& fs, bool is_second) {
-        return is_second ? open_again(fs, inode, flags) : fs.open(inode, flags);
+      [request, inode, flags = to_open_flags(file->flags)](Filesystem& fs, bool is_second) {
+        if (!is_second) return fs.open(inode, flags);
+        return open_again(Requests::of(request), fuse_req_ctx(request)->pid, inode, flags);
       },
       [file = *file, inode](fuse_req_t opened_for, const client::Opened& opened) mutable {
         Filesystem& fs = Requests::of(opened_for).filesystem();

@@ -41,6 +41,7 @@ std::optional<std::chrono::nanoseconds> run_time_of(pid_t thread);
 
 enum class SystemCall {
   Rename,
+  OpenByHandle,
   Other,   // or /proc does not tell: it does to those who may trace the thread (ptrace(2))
   NotYet,  // it tells only of a thread that sleeps
 };

@@ -53,6 +53,7 @@ class Handles(Scenario):
 
     def test_a_handle_leads_to_its_file_under_any_name_and_to_no_other(self):
         system = self.cluster()
+        system.mend("set", "--trash", "off", "/")
         (system.mnt / "a/b").mkdir(parents=True)
         (system.mnt / "a/b/file").write_text("old")
         (system.mnt / "gone").mkdir()
@@ -77,13 +78,28 @@ class Handles(Scenario):
             os.close(descriptor)
         eventually(lambda: is_stale(other, gone), "the handle of a deleted folder is stale")
 
+    def test_a_handle_is_stale_from_the_moment_of_the_deletion_with_and_without_a_trash(self):
+        system = self.cluster()
+        here, other = system.mnt, system.mount().path
+        for trash in ("off", "24h"):
+            subprocess.run([BIN / "mend", "set", "--trash", trash, here], check=True, capture_output=True, timeout=DEADLINE)
+            # The file is never opened, because a mount hears of a close only a moment later.
+            os.mknod(here / "file")
+            (here / "folder").mkdir()
+            file, folder = (handle_of(other / name) for name in ("file", "folder"))
+            (here / "file").unlink()
+            (here / "folder").rmdir()
+            for mount in (here, other):
+                for name, handle, flags in (("read", file, os.O_RDONLY), ("write", file, os.O_RDWR),
+                                            ("list", folder, os.O_RDONLY)):
+                    self.assertTrue(is_stale(mount, handle, flags), f"{name} on {mount} with --trash {trash}")
+
     def test_what_is_in_the_trash_is_stale_except_for_its_open_descriptors(self):
         system = self.cluster()
         here, other = system.mnt, system.mount().path
 
         def mend(*words):
             subprocess.run([BIN / "mend", *words], check=True, capture_output=True, timeout=DEADLINE)
-        mend("set", "--trash", "24h", here)
         (here / "lab/folder").mkdir(parents=True)
         for name in ("open", "file"):
             (here / "lab" / name).write_text(name)
