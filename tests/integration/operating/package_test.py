@@ -55,6 +55,38 @@ class Services(unittest.TestCase):
             if file.is_file():
                 self.assertNotRegex(file.read_text(), r"(?m)^(ProtectHome=|ProtectSystem=strict|DynamicUser=)", file.name)
 
+    def test_logins_do_not_wait_for_a_data_disk_and_mounts_stop_before_its_server(self):
+        def settings(*names):
+            text = "".join((PACKAGING / "units" / name).read_text() for name in names)
+            return re.findall(r"(?m)^(\w+)=(.*)", text)
+        # The service waits for the check of its disk, and logins wait for what comes before remote-fs-pre.target.
+        service = settings("mendfs-dataserver@.service", "mendfs-.service.d/common.conf")
+        self.assertEqual([value for name, value in service if name == "Before"], [])
+        [(name, command)] = [(name, value) for name, value in service if ".target" in value and "%i" in value]
+        self.assertEqual((name, command.split()[:-1]), ("ExecStartPost", ["-+systemctl", "start", "--no-block"]))
+        order = dict(settings(command.split()[-1].replace("%i", "")))
+        self.assertEqual([order.get(name) for name in ("After", "Before", "Wants", "WantedBy")],
+                         ["mendfs-dataserver@%i.service", "remote-fs-pre.target", "remote-fs-pre.target", None])
+
+    def test_a_dataserver_whose_disk_is_not_mounted_says_so(self):
+        # Without its capabilities, root is refused like the user of a service.
+        unprivileged = ["setpriv", "--bounding-set=-all", "--inh-caps=-all"] if os.geteuid() == 0 else []
+
+        def said(store):
+            done = subprocess.run([*unprivileged, cluster.BIN / "dataserver", "0", "2222", "2223", "--dir", store],
+                                  capture_output=True, text=True, timeout=DEADLINE)
+            self.assertEqual(done.returncode, 1, done.stderr)
+            return done.stderr
+        with tempfile.TemporaryDirectory() as folder:
+            point = pathlib.Path(folder).resolve() / "disk"
+            point.mkdir(0o555)
+            for store in (point, point / "store"):
+                self.assertRegex(said(store), f"^dataserver: nothing is mounted at {store}, .*: mount the disk")
+            # A store that is there, but belongs to another user, is a different fault.
+            point.chmod(0o755)
+            (point / "lock").touch(0o400)
+            self.assertEqual(said(point), f"dataserver: open {point}/lock: Permission denied\n")
+
     def test_only_the_gateway_has_a_capability(self):
         def bounding_set(unit):
             # systemd reads the drop-in last, and an empty value there would undo that of the unit.

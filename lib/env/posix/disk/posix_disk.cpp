@@ -5,6 +5,7 @@
 #include <fmt/core.h>
 #include <sys/file.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
@@ -21,6 +22,7 @@
 #include "env/posix/disk/read_ring.h"
 #include "env/posix/disk/storage_life.h"
 #include "env/posix/system/file_descriptor.h"
+#include "env/posix/system/place.h"
 #include "env/posix/system/thread_pool.h"
 
 namespace mendfs {
@@ -47,11 +49,33 @@ Result<void> check_name(const std::string& name) {
   return {};
 }
 
+/// The folder of a disk that is not mounted is empty and usually belongs to root, or it is immutable. The bare errno
+/// would lead an administrator to change the folder's owner, and so to put the store on the system disk.
+Error cannot_create_store(int number, const std::string& what, const std::string& directory) {
+  Error error = error_from_errno(number, what);
+  const std::string lock = directory + "/" + kLockName;
+  const bool has_no_store = ::access(lock.c_str(), F_OK) != 0 && errno == ENOENT;
+  if ((number != EACCES && number != EPERM) || !has_no_store) return error;
+  const std::string path = full_path_of(directory);
+  const std::string mount = mount_point_of(directory);
+  if (path == mount) {
+    error.message = fmt::format(
+        "the disk at {} has no store, and the server's user may not create one: make that user the folder's owner",
+        path);
+  } else {
+    error.message = fmt::format(
+        "nothing is mounted at {}, and the server's user may not create a store there: mount the disk. If the store "
+        "belongs on the filesystem at {}, make that user the folder's owner",
+        path, mount);
+  }
+  return error;
+}
+
 Result<FileDescriptor> open_root(const std::string& directory) {
   std::error_code error;
   std::filesystem::create_directories(directory, error);
   if (error && !std::filesystem::is_directory(directory))
-    return error_from_errno(error.value(), "make directory " + directory);
+    return cannot_create_store(error.value(), "make directory " + directory, directory);
   FileDescriptor root(::open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
   if (!root.valid()) return failure("open directory", directory);
   return root;
@@ -59,7 +83,8 @@ Result<FileDescriptor> open_root(const std::string& directory) {
 
 Result<FileDescriptor> lock_root(const FileDescriptor& root, const std::string& directory) {
   FileDescriptor lock(::openat(root.get(), kLockName, O_RDWR | O_CREAT | O_CLOEXEC, 0600));
-  if (!lock.valid()) return failure("open", directory + "/" + kLockName);
+  if (const int number = errno; !lock.valid())
+    return cannot_create_store(number, "open " + directory + "/" + kLockName, directory);
   const auto deadline = std::chrono::steady_clock::now() + kLockWaitMax;
   while (::flock(lock.get(), LOCK_EX | LOCK_NB) != 0) {
     if (errno != EWOULDBLOCK) return failure("lock", directory);
@@ -81,7 +106,9 @@ class ReadOnlyFile final : public File {
  public:
   ReadOnlyFile(std::unique_ptr<File> file, Error refusal) : file_(std::move(file)), refusal_(std::move(refusal)) {}
 
-  Task<Result<Buffer>> read(std::uint64_t offset, std::size_t size, Reading how) override { return file_->read(offset, size, how); }
+  Task<Result<Buffer>> read(std::uint64_t offset, std::size_t size, Reading how) override {
+    return file_->read(offset, size, how);
+  }
   Result<Buffer> read_now(std::uint64_t offset, std::size_t size) override { return file_->read_now(offset, size); }
   Result<std::uint64_t> size() override { return file_->size(); }
   Result<void> write(std::uint64_t /*offset*/, std::span<const ByteView> /*pieces*/) override { return refusal_; }
@@ -152,8 +179,9 @@ Result<std::unique_ptr<File>> PosixDisk::open(const std::string& name, OpenMode 
   }
   FileDescriptor descriptor(opened);
   if (!descriptor.valid()) return failure("open", where(name));
-  std::unique_ptr<File> file = std::make_unique<PosixFile>(ReadTools{loop_, *threads_, *ring_, pace_, around_},
-                                                           sync_pace_, append_pace_, std::move(descriptor), where(name));
+  std::unique_ptr<File> file =
+      std::make_unique<PosixFile>(ReadTools{loop_, *threads_, *ring_, pace_, around_}, sync_pace_, append_pace_,
+                                  std::move(descriptor), where(name));
   if (refusal) file = std::make_unique<ReadOnlyFile>(std::move(file), std::move(*refusal));
   return file;
 }
