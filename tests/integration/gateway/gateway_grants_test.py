@@ -2,7 +2,9 @@
 
 import json
 import os
+import pathlib
 import re
+import shlex
 import subprocess
 import urllib.parse
 
@@ -181,6 +183,20 @@ class Grants(WithS3):
             done = self.mend("share", *arguments)
             self.assertNotEqual(done.returncode, 0, arguments)
             self.assertIn(words, done.stderr)
+
+    def test_the_wget_command_of_the_manual_fetches_a_whole_share(self):
+        page = pathlib.Path(__file__).parents[3] / "docs/using/sharing.md"
+        [command] = re.findall(r"(?m)^ +\$ (wget .*)", page.read_text())
+        # By default, wget follows only five links in a row.
+        files = {"sub folder/" * depth + "file": f"at depth {depth}".encode() for depth in range(9)}
+        for name, content in files.items():
+            self.store(name, content)
+        link = self.share(self.box)
+        local = self.system.directory / "download"
+        local.mkdir()
+        subprocess.run([link if word == "LINK" else word for word in shlex.split(command)], cwd=local, check=True,
+                       env={"PATH": os.environ["PATH"], "no_proxy": "127.0.0.1"}, capture_output=True, timeout=DEADLINE)
+        self.assertEqual({str(path.relative_to(local)): path.read_bytes() for path in local.rglob("file")}, files)
 
     def test_a_share_does_not_pass_to_what_takes_its_place(self):
         self.store("a", b"first")
