@@ -17,8 +17,8 @@ namespace mendfs::metaserver {
 
 class FolderMethods {
  public:
-  FolderMethods(Leading& leading, Delegations& delegations, SnapshotAnswers& snapshots)
-      : leading_(leading), delegations_(delegations), snapshots_(snapshots), editor_(leading) {}
+  FolderMethods(Leading& leading, Delegations& delegations, SnapshotAnswers& snapshots, Lowerings& lowerings)
+      : leading_(leading), delegations_(delegations), snapshots_(snapshots), editor_(leading, lowerings) {}
 
   void add_to(rpc::MethodTable& methods);
 

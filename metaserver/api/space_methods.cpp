@@ -31,8 +31,9 @@ void SpaceMethods::add_to(rpc::MethodTable& methods) {
   methods.add({.name = "space.status",
                .signature = "S:i",
                .help = "space.status(group): is_being_freed says whether the trash is being purged for a dataserver of "
-                       "this placement group, or data is moving off a full one. Clients then keep repeating a write "
-                       "that found no space. Example: space.status(0) -> {'is_being_freed': False}",
+                       "this placement group (is_purging), or data is moving off a full one. Clients then keep "
+                       "repeating a write that found no space. Example: space.status(0) -> {'is_being_freed': False, "
+                       "'is_purging': False}",
                .handler = [this](std::vector<rpc::Value> parameters) { return status(std::move(parameters)); }});
 }
 
@@ -43,9 +44,11 @@ Task<Result<rpc::Value>> SpaceMethods::status(std::vector<rpc::Value> parameters
       ring && group <= UINT32_MAX ? ring->lists->find(Range{static_cast<std::uint32_t>(group)}) : nullptr;
   if (list == nullptr) co_return Error{ErrorCode::NotFound, "there is no such placement group: ring.status lists them"};
   answers::SpaceStatus answer;
-  answer.is_being_freed = std::ranges::any_of(list->holders, [&](const Holder& holder) {
-    return trash_.is_purging_for(holder.slot) || is_being_relieved(holder.slot, *ring, *leading_.map.watch());
-  });
+  for (const Holder& holder : list->holders) {
+    answer.is_purging = answer.is_purging || trash_.is_purging_for(holder.slot);
+    answer.is_being_freed =
+        answer.is_being_freed || answer.is_purging || is_being_relieved(holder.slot, *ring, *leading_.map.watch());
+  }
   co_return rpc::to_value(answer);
 }
 

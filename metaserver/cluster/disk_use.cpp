@@ -159,6 +159,11 @@ double DiskUse::lack(Slot slot, const RoomWanted& room) const {
   return (disk(slot).size * room.part_kept - (disk(slot).free - room.bytes)) / disk(slot).sharers;
 }
 
+double DiskUse::capped(Slot slot, double part) const {
+  constexpr double kSizeCountedMax = 1.6e12;
+  return part * std::min(kSizeCountedMax / size(slot), 1.0);
+}
+
 std::optional<double> DiskUse::mean_disk_size() const {
   std::set<std::size_t> distinct;
   double sum = 0;

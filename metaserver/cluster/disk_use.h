@@ -60,6 +60,10 @@ class DiskUse {
   /// Returns how many bytes the dataserver must free to have that room. The result is at most 0 if it has the room.
   double lack(Slot slot, const RoomWanted& room) const;
 
+  /// Scales down a part of the disk that is kept free for writes, if the disk is larger than 1.6 TB. A disk does not
+  /// write faster for being larger, and 2 % of that size are what a fast disk takes in a minute.
+  double capped(Slot slot, double part) const;
+
   /// Returns the mean size of the members' disks, or nothing if they all share one.
   std::optional<double> mean_disk_size() const;
   /// Counts the pairs of these dataservers that are on one disk, and so are lost together.

@@ -39,11 +39,9 @@ constexpr std::uint64_t kSpaceKeptFree = 20;  // one part in so many
 constexpr std::size_t kMovedFilesListedMax = 10'000;
 constexpr std::size_t kInodesSearchedAtOnce = 256;
 
-/// Files lose protection only where an administrator has asked for that, by lowering the folder's settings or by
-/// repeating them. Any user can cause the other migrations, with a move or a restore from the trash.
-bool asks_to_weaken(const std::vector<StorageSetting>& before, const StorageSetting& now) {
-  return std::ranges::any_of(before, [&](const StorageSetting& old) { return old == now || is_weaker(now, old); });
-}
+constexpr const char* kAwaitsAdministrator =
+    "the leader changed while the folder's copies were being lowered, and cannot tell which files were moved in "
+    "meanwhile. To lower all files in the folder, repeat `mend set` with its present values";
 
 /// Returns the highest number of copies of any folder, or 0 if no file has fewer copies than that.
 Result<std::uint32_t> copies_worth_a_search(Namespace& names) {
@@ -74,13 +72,14 @@ RedundancyKeeper::Wanted inherited(const StorageSetting& own, const std::vector<
 }  // namespace
 
 Follower::Follower(Leading& leading, const RestoreGate& gate, HeldBytes& held, SpaceMeter& space,
-                   SessionKeeper& sessions, RedundancyKeeper& redundancy, FileMover& mover)
+                   SessionKeeper& sessions, RedundancyKeeper& redundancy, Lowerings& lowerings, FileMover& mover)
     : leading_(leading),
       gate_(gate),
       held_(held),
       space_(space),
       sessions_(sessions),
       redundancy_(redundancy),
+      lowerings_(lowerings),
       mover_(mover),
       turns_(leading.loop, 1),
       moved_(leading.loop),
@@ -121,18 +120,14 @@ void Follower::raise_copies(InodeNumber file) {
 
 bool Follower::is_list_of_moved_full() { return folders_[kMovedFiles].files.size() >= page_size(kMovedFilesListedMax); }
 
-void Follower::exempt(InodeNumber folder, InodeNumber inode) {
-  const Result<Folders> next = leading_.names.following(folder - 1, 1);
-  if (next.ok() && next->contains(folder)) exempt_[folder][inode] = next->at(folder).before.size();
-}
-
-/// An exemption ends when an administrator sets the folder again, which adds to its former settings. A restore from
-/// the trash also restarts the migration, but any user can cause that.
-bool Follower::is_exempt(InodeNumber folder, InodeNumber inode) {
-  const auto inodes = exempt_.find(folder);
-  if (inodes == exempt_.end() || !inodes->second.contains(inode)) return false;
-  const Result<Folders> next = leading_.names.following(folder - 1, 1);
-  return !next.ok() || !next->contains(folder) || next->at(folder).before.size() <= inodes->second.at(inode);
+bool Follower::may_weaken(InodeNumber folder, InodeNumber inode) {
+  const Lowerings::Extent extent = lowerings_.extent(folder);
+  if (extent == Lowerings::Extent::Unknown) {
+    rare_branch<"migration: a new leader does not know what was moved in">();
+    folders_[folder].awaits_administrator = true;
+    return false;
+  }
+  return extent != Lowerings::Extent::Nothing && !lowerings_.is_exempt(folder, inode);
 }
 
 Task<Result<bool>> Follower::follow_moved_files() {
@@ -203,8 +198,7 @@ Task<Result<bool>> Follower::follow(InodeNumber folder, FollowingRecord record) 
   MENDFS_ASSERT(folders_[folder].moving_count == 0);
   if (folders_[folder].since != since) {
     folders_[folder] = {};
-    const Result<StorageSetting> setting = redundancy_.of(folder);
-    folders_[folder].may_weaken = setting.ok() && asks_to_weaken(record.before, *setting);
+    const std::uint64_t serial = lowerings_.serial(folder);
     for (bool has_seen_all = false; !has_seen_all;) {
       std::vector<StorageSetting> before = record.before;
       const Result<bool> walked = co_await walk(folder, std::move(before));
@@ -213,15 +207,15 @@ Task<Result<bool>> Follower::follow(InodeNumber folder, FollowingRecord record) 
       has_seen_all = !walked.ok() || *walked;
     }
     folders_[folder].since = since;
+    lowerings_.record_pass(folder, serial);
   } else {
     co_await retry_files(folder);
   }
   if (const auto& files = folders_[folder].files; !files.empty())
     co_return Error{ErrorCode::Busy, "a file cannot be migrated: " + files.begin()->second.reason};
+  if (folders_[folder].awaits_administrator) co_return Error{ErrorCode::Busy, kAwaitsAdministrator};
   folders_.erase(folder);
-  Command::Body body = EndFollowing{.folder = folder, .since = since};
-  MENDFS_CO_TRY_VOID(co_await leading_.commit(std::move(body)));
-  exempt_.erase(folder);
+  MENDFS_CO_TRY_VOID(co_await lowerings_.end(folder, since));
   co_return true;
 }
 
@@ -263,13 +257,16 @@ Task<Result<bool>> Follower::walk(InodeNumber folder, std::vector<StorageSetting
 Task<Result<void>> Follower::follow_as_folder(InodeNumber parent, InodeNumber folder,
                                               std::vector<StorageSetting> before) {
   const Result<StorageSetting> present = redundancy_.of(folder);
-  if (!present.ok() || is_exempt(parent, folder)) co_return Result<void>();
+  if (!present.ok()) co_return Result<void>();
   MENDFS_CO_TRY(const StorageSetting wanted, redundancy_.of(parent));
   const RedundancyKeeper::Wanted as_parent = inherited(*present, before, wanted);
   // Setting a folder to the values that it has already would lower the files in it that have more copies.
   const bool is_same = !as_parent.stripe_size && !as_parent.audit &&
                        static_cast<const Redundancy&>(*present) == static_cast<const Redundancy&>(wanted);
-  if (is_same && !folders_[parent].may_weaken) co_return Result<void>();
+  const bool is_repeated =
+      lowerings_.extent(parent) == Lowerings::Extent::Tree && !lowerings_.is_exempt(parent, folder);
+  if (is_same && !is_repeated) co_return Result<void>();
+  if (as_parent.copy_count && is_weaker(wanted, *present) && !may_weaken(parent, folder)) co_return Result<void>();
   if (as_parent.copy_count || as_parent.stripe_size || as_parent.audit)
     MENDFS_CO_TRY_VOID(co_await redundancy_.set(folder, as_parent));
   co_return Result<void>();
@@ -288,7 +285,7 @@ std::optional<InodeNumber> Follower::model_for(InodeNumber folder, InodeNumber i
   if (folder == kMovedFiles && !is_overruled) return std::nullopt;
   const StorageSetting& wanted = is_overruled ? *best : *own;
   if (wanted == *present) return std::nullopt;
-  if (is_weaker(wanted, *present) && (!folders_[folder].may_weaken || is_exempt(folder, inode))) return std::nullopt;
+  if (is_weaker(wanted, *present) && !may_weaken(folder, inode)) return std::nullopt;
   return is_overruled ? *strongest : folder;
 }
 
@@ -404,10 +401,12 @@ Task<Result<void>> Follower::move(InodeNumber folder, InodeNumber inode) {
   if (!chosen) {
     MENDFS_CO_TRY(const std::uint64_t used, co_await mover_.used_size(file));
     MENDFS_CO_TRY(chosen, choose_ring(used));
+    MENDFS_CO_TRY(const StorageSetting setting, redundancy_.of(folder));
     if (!chosen && !gate_.is_closed())
-      MENDFS_CO_TRY_VOID(request_room_to_migrate(leading_, space_, folder, used, kSpaceKeptFree));
+      MENDFS_CO_TRY_VOID(request_room_to_migrate(leading_, space_, inode, setting, used, kSpaceKeptFree));
   }
   if (!chosen) co_return Error{ErrorCode::NoSpace, "the dataservers have no space for one more copy of it"};
+  space_.withdraw_requests(inode);
   MENDFS_CO_TRY(const StorageSetting wanted, redundancy_.of(folder));
   MENDFS_CO_TRY_VOID(co_await held_.freeze(inode));
   MENDFS_CO_TRY_VOID(co_await leave_bytes_to_snapshots(inode, wanted.copy_count));
@@ -463,6 +462,8 @@ Task<Result<Follower::Left>> Follower::left_in(InodeNumber folder) {
       unfinished.insert(inode);
       const auto known = folders_.find(inode);
       if (known == folders_.end()) continue;
+      if (known->second.awaits_administrator && known->second.since == record.since)
+        left.files.push_back({path->empty() ? "/" : *path, kAwaitsAdministrator});
       for (const auto& [number, file] : known->second.files)
         left.files.push_back({*path + "/" + file.name, file.reason});
     }

@@ -30,16 +30,13 @@ namespace mendfs::metaserver {
 class Follower {
  public:
   Follower(Leading& leading, const RestoreGate& gate, HeldBytes& held, SpaceMeter& space, SessionKeeper& sessions,
-           RedundancyKeeper& redundancy, FileMover& mover);
+           RedundancyKeeper& redundancy, Lowerings& lowerings, FileMover& mover);
 
   /// Once clients may ask: it is one of them.
   void start() { scope_.spawn(begin()); }
 
   /// Migrates the file if one of its folders has more copies than the file has.
   void raise_copies(InodeNumber file);
-  /// The file or folder was just moved into `folder`, which has weaker settings. A migration that is already under way
-  /// there leaves it unchanged.
-  void exempt(InodeNumber folder, InodeNumber inode);
 
   /// What is still kept as it was set before.
   struct Left {
@@ -67,7 +64,7 @@ class Follower {
     std::size_t moving_count = 0;
     /// Those with several names that have followed. Another folder may want them otherwise, and take them back.
     std::set<InodeNumber> linked;
-    bool may_weaken = false;  // files with stronger settings than the folder are migrated too
+    bool awaits_administrator = false;  // something was not lowered, because it may have been moved in
   };
   /// The entry of `folders_` for the files of raise_copies(). No inode has this number.
   static constexpr InodeNumber kMovedFiles = 0;
@@ -85,7 +82,7 @@ class Follower {
   Task<void> retry_files(InodeNumber folder);
   bool is_waiting(InodeNumber folder, InodeNumber inode) const;
   bool is_waiting_in_parent(InodeNumber inode);
-  bool is_exempt(InodeNumber folder, InodeNumber inode);
+  bool may_weaken(InodeNumber folder, InodeNumber inode);
   /// Returns the folder whose settings the file is to get, or nothing if the file stays as it is.
   std::optional<InodeNumber> model_for(InodeNumber folder, InodeNumber inode);
   Result<InodeNumber> strongest_parent(InodeNumber inode);
@@ -106,12 +103,11 @@ class Follower {
   SpaceMeter& space_;
   SessionKeeper& sessions_;
   RedundancyKeeper& redundancy_;
+  Lowerings& lowerings_;
   FileMover& mover_;
   std::map<InodeNumber, Folder> folders_;        // those that are being gone through, or have files that wait
   std::map<InodeNumber, std::uint64_t> moving_;  // files, with their sizes
   std::uint64_t moving_size_ = 0;
-  /// By folder: the inodes of exempt(), each with the number of former settings that the folder had then.
-  std::map<InodeNumber, std::map<InodeNumber, std::size_t>> exempt_;
   std::optional<InodeNumber> searched_up_to_;  // set while the search for moved files is under way
   bool is_search_due_ = true;                  // some moved files may be missing from `folders_`
   bool has_begun_ = false;

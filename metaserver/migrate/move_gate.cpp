@@ -8,12 +8,12 @@
 namespace mendfs::metaserver {
 
 std::vector<MoveGate::Arrival> MoveGate::arrivals_of(const Command::Body& request) {
-  if (const auto* link = std::get_if<protocol::LinkRequest>(&request)) return {{link->parent, link->name}};
+  if (const auto* link = std::get_if<protocol::LinkRequest>(&request)) return {{link->parent, link->name, link->inode}};
   const protocol::RenameRequest* rename = std::get_if<protocol::RenameRequest>(&request);
   if (rename == nullptr) rename = std::get_if<protocol::KnownRenameRequest>(&request);
   if (rename == nullptr || rename->parent == rename->new_parent) return {};
-  std::vector<Arrival> arrivals{{rename->new_parent, rename->new_name}};
-  if (rename->exchange) arrivals.push_back({rename->parent, rename->name});
+  std::vector<Arrival> arrivals{{rename->new_parent, rename->new_name, rename->parent, rename->name}};
+  if (rename->exchange) arrivals.push_back({rename->parent, rename->name, rename->new_parent, rename->new_name});
   return arrivals;
 }
 
@@ -28,10 +28,12 @@ Task<Result<Outcome>> MoveGate::submit(Command::Body request, std::optional<Outc
 Task<void> MoveGate::carry_out(Command::Body request, std::optional<Outcome> known, Promise<Result<Outcome>> answer) {
   const std::vector<Arrival> arrivals = arrivals_of(request);
   Result<Outcome> outcome = Outcome{};
-  if (known)
+  if (known) {
     outcome = std::move(*known);
-  else
+  } else {
+    for (const Arrival& arrival : arrivals) co_await protect(arrival);
     outcome = co_await leading_.submitter.submit(std::move(request));
+  }
   for (const Arrival& arrival : arrivals) {
     if (!refusal_of(outcome).ok()) break;
     const Result<void> adapted = co_await adapt(arrival);
@@ -45,34 +47,30 @@ Task<void> MoveGate::carry_out(Command::Body request, std::optional<Outcome> kno
   answer.set(std::move(outcome));
 }
 
+/// After an error here, either the move fails too, or adapt() tries again.
+Task<void> MoveGate::protect(Arrival arrival) {
+  if (lowerings_.extent(arrival.folder) == Lowerings::Extent::Nothing) co_return;
+  if (arrival.from_name) {
+    const Result<protocol::Attributes> found = leading_.names.lookup(arrival.from, *arrival.from_name);
+    if (!found.ok()) co_return;
+    arrival.from = found->inode;
+  }
+  (void)co_await lowerings_.protect(arrival.folder, arrival.from);
+}
+
 Task<Result<void>> MoveGate::adapt(Arrival arrival) {
   MENDFS_CO_TRY(const protocol::Attributes moved, leading_.names.lookup(arrival.folder, arrival.name));
   if (!S_ISREG(moved.mode) && !S_ISDIR(moved.mode)) co_return Result<void>();
-  MENDFS_CO_TRY(const StorageSetting own, redundancy_.of(moved.inode));
-  MENDFS_CO_TRY(const StorageSetting around, redundancy_.of(arrival.folder));
-  if (is_weaker(around, own)) follower_.exempt(arrival.folder, moved.inode);
+  // Other commands may have been logged just before the move, and have begun a lowering or changed what was moved.
+  MENDFS_CO_TRY_VOID(co_await lowerings_.protect(arrival.folder, moved.inode));
+  MENDFS_CO_TRY(const StorageSetting own, storage_setting_of(leading_.names, moved.inode));
+  MENDFS_CO_TRY(const StorageSetting around, storage_setting_of(leading_.names, arrival.folder));
   if (around.copy_count <= own.copy_count) co_return Result<void>();
-  if (S_ISDIR(moved.mode)) co_return co_await raise_folder(moved.inode, arrival.folder);
+  // This bypasses RedundancyKeeper::set(), which can wait for a long time behind a drain. The parent's settings are
+  // already valid and have their stripe sets.
+  if (S_ISDIR(moved.mode)) co_return co_await lowerings_.raise(moved.inode, around);
   follower_.raise_copies(moved.inode);
   co_return Result<void>();
-}
-
-/// This bypasses RedundancyKeeper::set(), which can wait for a long time behind a drain. The parent's settings are
-/// already valid and have their stripe sets.
-Task<Result<void>> MoveGate::raise_folder(InodeNumber folder, InodeNumber parent) {
-  // Setting the same values twice would allow the migration to lower files that have even more copies.
-  const Mutex::Lock lock = co_await raising_.lock();
-  MENDFS_CO_TRY(const StorageSetting own, redundancy_.of(folder));
-  MENDFS_CO_TRY(const StorageSetting wanted, redundancy_.of(parent));
-  if (wanted.copy_count <= own.copy_count) co_return Result<void>();
-  Command::Body body = SetRedundancy{.directory = folder,
-                                     .block_size = wanted.block_size,
-                                     .copy_count = wanted.copy_count,
-                                     .write_min = wanted.write_min,
-                                     .servers = {},
-                                     .stripe_blocks = wanted.stripe_blocks,
-                                     .audit = wanted.audit};
-  co_return co_await leading_.commit_durable(std::move(body));
 }
 
 }  // namespace mendfs::metaserver

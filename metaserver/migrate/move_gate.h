@@ -7,18 +7,17 @@
 #include <vector>
 
 #include "env/future.h"
-#include "env/mutex.h"
 #include "env/task.h"
 #include "metaserver/cluster/leading.h"
 #include "metaserver/migrate/follower.h"
-#include "metaserver/placement/redundancy.h"
+#include "metaserver/placement/lowerings.h"
 
 namespace mendfs::metaserver {
 
 class MoveGate {
  public:
-  MoveGate(Leading& leading, RedundancyKeeper& redundancy, Follower& follower)
-      : leading_(leading), redundancy_(redundancy), follower_(follower), raising_(leading.loop) {}
+  MoveGate(Leading& leading, Lowerings& lowerings, Follower& follower)
+      : leading_(leading), lowerings_(lowerings), follower_(follower) {}
 
   /// Works like Submitter::submit(). A moved folder has its new settings durably before the answer. Pass a repeated
   /// request with its `known` outcome: the previous leader may have stopped before it changed the settings.
@@ -28,17 +27,19 @@ class MoveGate {
   struct Arrival {
     InodeNumber folder = 0;
     std::string name;
+    // What gets the name: the linked inode, or for a rename the old folder and name.
+    InodeNumber from = 0;
+    std::optional<std::string> from_name = {};
   };
   static std::vector<Arrival> arrivals_of(const Command::Body& request);
 
   Task<void> carry_out(Command::Body request, std::optional<Outcome> known, Promise<Result<Outcome>> answer);
+  Task<void> protect(Arrival arrival);
   Task<Result<void>> adapt(Arrival arrival);
-  Task<Result<void>> raise_folder(InodeNumber folder, InodeNumber parent);
 
   Leading& leading_;
-  RedundancyKeeper& redundancy_;
+  Lowerings& lowerings_;
   Follower& follower_;
-  Mutex raising_;
   Scope scope_;  // last: its coroutines use all of the above
 };
 

@@ -8,6 +8,7 @@
 
 #include "base/page_size.h"
 #include "env/future.h"
+#include "metaserver/placement/lowerings.h"
 
 namespace mendfs::metaserver {
 namespace {
@@ -18,12 +19,6 @@ constexpr std::size_t kOwnSettingsListedMax = 256;
 constexpr Duration kOwnSettingsPageTakesMax = std::chrono::milliseconds(500);
 
 std::int64_t whole_seconds_of(std::int64_t nanoseconds) { return Duration(nanoseconds) / std::chrono::seconds(1); }
-
-Result<StorageSetting> storage_setting_of(Namespace& names, InodeNumber directory) {
-  MENDFS_TRY(const protocol::Attributes attributes, names.attributes(directory));
-  MENDFS_TRY(const Redundancy redundancy, names.setting_of(attributes.layout));
-  return StorageSetting{redundancy, attributes.layout.stripe_blocks, attributes.audit};
-}
 
 /// Returns nothing for a folder that is deleted or inherits everything.
 Result<std::optional<answers::OwnSettings>> own_settings_of(Namespace& names, InodeNumber directory) {

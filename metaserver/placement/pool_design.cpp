@@ -50,7 +50,7 @@ PoolDesign::PoolDesign(const PoolGround& ground, const Redundancy& setting)
   for (const Slot slot : disks.members()) {
     sizes[slot] = disks.size(slot);
     if (ground.gone.contains(slot)) continue;
-    room_[slot] = std::max(disks.free(slot) - sizes[slot] * kPartForGrowth, 0.0);
+    room_[slot] = std::max(disks.free(slot) - sizes[slot] * disks.capped(slot, kPartForGrowth), 0.0);
     if (room_[slot] > 0) with_room_.push_back(slot);
   }
   tolerated_ = std::max(tolerated_crowding(ground.topology, disks, setting),

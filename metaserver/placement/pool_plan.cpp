@@ -18,6 +18,12 @@ constexpr double kStepsOfADisk = 512;
 constexpr std::int64_t kWeightChangeMin = 32;
 constexpr auto kShrinkPauseMin = std::chrono::seconds(1);
 constexpr auto kShrinkPauseMax = std::chrono::hours(24);
+/// The migration of a file leaves this part of each disk free. On large disks it leaves less than the reserve of the
+/// trash, so that the migration of a small file purges nothing.
+constexpr double kPartKeptByMigration = 1.0 / 32;
+constexpr double kKeptByMigrationMax = 16e9;
+/// On a large disk, the last free space is a small part of one step. This part of it is measured in finer steps.
+constexpr double kPartInFineSteps = 1.0 / 32;
 
 bool has_any_source(const HolderList& list, const PoolGround& ground) {
   return std::ranges::any_of(
@@ -112,18 +118,36 @@ bool are_only_gone_ones_away(const PoolGround& ground) {
   return !ground.gone.empty();
 }
 
-bool has_room_for(RingNumber number, const HolderTable& lists, const DiskUse& disks, double bytes) {
+/// Returns the rings of the pool that take new files.
+PoolRecord open_rings(PoolRecord pool) {
+  if (std::ranges::any_of(pool.rings, [](const PoolRecord::Ring& ring) { return ring.weight > 0; }))
+    std::erase_if(pool.rings, [](const PoolRecord::Ring& ring) { return ring.weight == 0; });
+  return pool;
+}
+
+/// Returns the room that a migrated file needs on each dataserver of the ring, or nothing if the ring lacks a list.
+std::optional<std::map<Slot, RoomWanted>> room_needed(RingNumber number, const Redundancy& setting,
+                                                      const HolderTable& lists, const DiskUse& disks,
+                                                      std::uint64_t bytes) {
+  const double on_disk = static_cast<double>(bytes) * (1 + static_cast<double>(sizeof(Digest)) / setting.block_size);
   const Range first = range_at(0, number);
   const std::uint32_t column_count = lists.column_count(first);
-  std::map<Slot, double> more;
+  std::map<Slot, RoomWanted> needed;
   for (const Range range : AllRanges(first, column_count)) {
     const HolderList* const list = lists.find(range);
-    if (list == nullptr) return false;
-    for (const Holder& holder : list->holders) more[holder.slot] += bytes / column_count;
+    if (list == nullptr) return std::nullopt;
+    for (const Holder& holder : list->holders) needed[holder.slot].bytes += on_disk / column_count;
   }
-  return std::ranges::all_of(more, [&](const auto& each) {
-    return disks.free(each.first) - each.second >= disks.size(each.first) * kPartKeptByMigration;
-  });
+  for (auto& [slot, room] : needed)
+    room.part_kept = std::min(kPartKeptByMigration, kKeptByMigrationMax / disks.size(slot));
+  return needed;
+}
+
+double total_lack(const std::map<Slot, RoomWanted>& needed, const DiskUse& disks) {
+  double sum = 0;
+  for (const auto& [slot, room] : needed)
+    sum += std::max(disks.size(slot) * room.part_kept + room.bytes - disks.free(slot), 0.0);
+  return sum;
 }
 
 std::vector<std::uint64_t> digest_of(const PoolState& state, const PoolGround& ground) {
@@ -138,6 +162,8 @@ std::vector<std::uint64_t> digest_of(const PoolState& state, const PoolGround& g
     digest.insert(digest.end(), {slot, steps(disks.free(slot)), steps(disks.used(slot)), record.confirmed_term,
                                  ground.watch.view(slot).reachable, ground.topology.host(slot),
                                  ground.topology.rack(slot), record.location.is_volatile, record.generation.low});
+    const double scale = disks.capped(slot, 1);
+    digest.push_back(steps(std::min(disks.free(slot) / scale, disks.size(slot) * kPartInFineSteps)));
   }
   for (const auto& [record, use] : state.rings)
     digest.insert(digest.end(), {use && use->files == 0, use && use->directories == 0});
@@ -216,16 +242,28 @@ std::vector<NewRing> first_pool(const PlanOptions& options, const Redundancy& se
 
 std::optional<RingNumber> ring_with_room(const PoolRecord& pool, const HolderTable& lists, const DiskUse& disks,
                                          InodeNumber inode, std::uint64_t bytes) {
-  const bool has_weights =
-      std::ranges::any_of(pool.rings, [](const PoolRecord::Ring& ring) { return ring.weight > 0; });
-  const double on_disk =
-      static_cast<double>(bytes) * (1 + static_cast<double>(sizeof(Digest)) / pool.setting.block_size);
-  PoolRecord open = pool;
+  PoolRecord open = open_rings(pool);
   std::erase_if(open.rings, [&](const PoolRecord::Ring& ring) {
-    return (has_weights && ring.weight == 0) || (bytes > 0 && !has_room_for(ring.number, lists, disks, on_disk));
+    if (bytes == 0) return false;
+    const auto needed = room_needed(ring.number, pool.setting, lists, disks, bytes);
+    return !needed || total_lack(*needed, disks) > 0;
   });
   if (open.rings.empty()) return std::nullopt;
   return open.ring_for(inode);
+}
+
+RoomRequests room_to_migrate(const PoolRecord& pool, const HolderTable& lists, const DiskUse& disks,
+                             std::uint64_t bytes) {
+  std::optional<std::map<Slot, RoomWanted>> nearest;
+  const PoolRecord open = open_rings(pool);
+  for (const PoolRecord::Ring& ring : open.rings) {
+    auto needed = room_needed(ring.number, pool.setting, lists, disks, bytes);
+    if (needed && (!nearest || total_lack(*needed, disks) < total_lack(*nearest, disks))) nearest = std::move(needed);
+  }
+  if (!nearest) return {};
+  // Users go on writing between the purge and the next attempt.
+  for (auto& [slot, room] : *nearest) room.bytes += std::min(room.bytes / 8, kKeptByMigrationMax / 2);
+  return {nearest->begin(), nearest->end()};
 }
 
 std::vector<Command::Body> PoolPlan::next(const PoolState& state, const RingState& ring, const RingWatch& watch,

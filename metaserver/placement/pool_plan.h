@@ -36,13 +36,13 @@ struct PoolState {
 std::vector<NewRing> first_pool(const PlanOptions& options, const Redundancy& setting,
                                 const std::vector<protocol::ReserveReply>& servers);
 
-/// The migration of a file leaves this part of each disk free.
-constexpr double kPartKeptByMigration = 1.0 / 32;
-
 /// Chooses by weight a ring of the pool whose disks have room for a file of this size. Returns nothing if there is
 /// none.
 std::optional<RingNumber> ring_with_room(const PoolRecord& pool, const HolderTable& lists, const DiskUse& disks,
                                          InodeNumber inode, std::uint64_t bytes);
+/// Returns the room that a file of this size needs on the dataservers of the ring that is nearest to having it.
+RoomRequests room_to_migrate(const PoolRecord& pool, const HolderTable& lists, const DiskUse& disks,
+                             std::uint64_t bytes);
 
 class PoolPlan {
  public:

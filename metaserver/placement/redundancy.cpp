@@ -59,10 +59,6 @@ std::string survival_text(const char* unit, std::size_t for_reading, std::size_t
 
 }  // namespace
 
-bool is_weaker(const Redundancy& one, const Redundancy& other) {
-  return std::pair(one.copy_count, one.write_min) < std::pair(other.copy_count, other.write_min);
-}
-
 Result<Protection> RedundancyKeeper::protection_by(const Redundancy& redundancy) {
   MENDFS_TRY(const SharedRing ring, leading_.map.state());
   const Topology topology(*ring);
@@ -81,13 +77,6 @@ Result<Protection> RedundancyKeeper::protection_by(const Redundancy& redundancy)
   return protection;
 }
 
-Result<StorageSetting> RedundancyKeeper::of(InodeNumber inode) {
-  MENDFS_TRY(const protocol::Attributes attributes, leading_.names.attributes(inode));
-  if (!S_ISREG(attributes.mode) && !S_ISDIR(attributes.mode)) return wrong("only files and folders have copies");
-  MENDFS_TRY(const Redundancy redundancy, leading_.names.setting_of(attributes.layout));
-  return StorageSetting{redundancy, attributes.layout.stripe_blocks, attributes.audit};
-}
-
 Task<Result<StorageSetting>> RedundancyKeeper::set(InodeNumber folder, Wanted wanted) {
   const Mutex::Lock lock = co_await copies_mutex_.lock();
   MENDFS_CO_TRY(const StorageSetting present, of(folder));
@@ -99,20 +88,11 @@ Task<Result<StorageSetting>> RedundancyKeeper::set(InodeNumber folder, Wanted wa
   if ((next.stripe_blocks > 1 || !next.audit) && leading_.names.level() < 18)
     co_return Error{ErrorCode::NotSupported, "the stripe and the audit can be set only after `mend upgrade finish`"};
   MENDFS_CO_TRY_VOID(co_await pools_.ensure_pool(next));
-  Command::Body body = SetRedundancy{.directory = folder,
-                                     .block_size = next.block_size,
-                                     .copy_count = next.copy_count,
-                                     .write_min = next.write_min,
-                                     .servers = {},
-                                     .stripe_blocks = next.stripe_blocks,
-                                     .audit = next.audit};
-  const Result<Outcome> outcome = co_await leading_.submitter.submit_durable(std::move(body));
+  const Result<Outcome> outcome = co_await lowerings_.set(folder, next);
   MENDFS_CO_TRY_VOID(refusal_of(outcome));
   // An empty folder has nothing to migrate. A pending migration would catch what is created or moved there next.
-  if (const Result<InodeRecord> now = leading_.names.record(folder); now.ok() && now->entry_count == 0) {
-    body = EndFollowing{.folder = folder, .since = outcome->index};
-    (void)co_await leading_.commit(std::move(body));  // If this fails, the Follower ends the migration.
-  }
+  if (const Result<InodeRecord> now = leading_.names.record(folder); now.ok() && now->entry_count == 0)
+    (void)co_await lowerings_.end(folder, outcome->index);  // If this fails, the Follower ends the migration.
   std::vector<InodeNumber> changed(1, folder);
   co_await leading_.feed.until_seen(outcome->index, SessionId{}, std::move(changed));
   co_return next;

@@ -9,6 +9,7 @@
 #include "env/mutex.h"
 #include "env/task.h"
 #include "metaserver/cluster/leading.h"
+#include "metaserver/placement/lowerings.h"
 #include "metaserver/placement/pool_keeper.h"
 
 namespace mendfs::metaserver {
@@ -19,17 +20,14 @@ struct Protection {
   std::string warning;   // the risk, if there are more copies than hosts
 };
 
-/// Returns true if `one` has fewer copies than `other`, or as many copies and a lower write minimum.
-bool is_weaker(const Redundancy& one, const Redundancy& other);
-
 class RedundancyKeeper {
  public:
   /// `copies_mutex`: that of the ServerKeeper.
-  RedundancyKeeper(Leading& leading, PoolKeeper& pools, Mutex& copies_mutex)
-      : leading_(leading), pools_(pools), copies_mutex_(copies_mutex) {}
+  RedundancyKeeper(Leading& leading, PoolKeeper& pools, Lowerings& lowerings, Mutex& copies_mutex)
+      : leading_(leading), pools_(pools), lowerings_(lowerings), copies_mutex_(copies_mutex) {}
 
   /// Of a file, as it is kept now; of a folder, as it is set.
-  Result<StorageSetting> of(InodeNumber inode);
+  Result<StorageSetting> of(InodeNumber inode) { return storage_setting_of(leading_.names, inode); }
   /// With the hosts that there are now.
   Result<Protection> protection_by(const Redundancy& redundancy);
   /// What is not named stays, as far as it can. Setting what is set already has files follow that came from elsewhere.
@@ -50,6 +48,7 @@ class RedundancyKeeper {
  private:
   Leading& leading_;
   PoolKeeper& pools_;
+  Lowerings& lowerings_;
   Mutex& copies_mutex_;
 };
 

@@ -21,6 +21,8 @@ constexpr double kPartOverbooked = 1.0 / 64;
 /// Of a disk: what a stopgap leaves free, and the most that any other repair does.
 constexpr double kPartKeptByStopgap = 1.0 / 5;
 constexpr double kPartKeptByRepairMax = 1.0 / 8;
+/// Of a disk: the least that a stopgap leaves free if it is the second working copy.
+constexpr double kPartKeptBySecondCopyMin = 1.0 / 16;
 
 }  // namespace
 
@@ -194,7 +196,7 @@ bool RingLook::fits(Slot slot, Range range, Purpose purpose) const {
   return disks.fits(slot, disks.bytes(range), purpose == Purpose::Spread ? kPartKeptBySpread : kPartKept);
 }
 
-bool RingLook::is_overbooked(Slot slot) const { return !disks.fits(slot, 0, kPartOverbooked); }
+bool RingLook::is_overbooked(Slot slot) const { return !disks.fits(slot, 0, disks.capped(slot, kPartOverbooked)); }
 
 /// One that leaves itself, or stays away, is waited for by nobody.
 bool RingLook::may_inherit(Slot heir) const {
@@ -229,7 +231,10 @@ bool RingLook::is_stopgap(const HolderList& list, Slot leaver, Slot taker, Purpo
 RoomWanted RingLook::room_for(const HolderList& list, Slot leaver, Slot taker, Purpose purpose) const {
   RoomWanted room{.bytes = disks.bytes(list.range), .part_kept = kPartKept};
   if (is_stopgap(list, leaver, taker, purpose)) {
-    room.part_kept = kPartKeptByStopgap;
+    // A second working copy survives the loss of a disk, which is worth more of the space than a third one.
+    room.part_kept = working_holders(list).size() > 1
+                         ? kPartKeptByStopgap
+                         : std::clamp(mean_free_part_ / 2, kPartKeptBySecondCopyMin, kPartKeptByRepairMax);
   } else if (purpose == Purpose::Repair && may_come_back(leaver, purpose)) {
     // All copies of a dead disk head for the other disks of its host. If those fill up long before the rest, their
     // files cannot grow although `df` shows room.

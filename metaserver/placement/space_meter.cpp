@@ -54,11 +54,15 @@ Result<std::optional<Space>> SpaceMeter::measure_shown(Namespace& names) {
   return shown_space(*ring, DiskUse(*ring, *map_.watch()), pools);
 }
 
-void SpaceMeter::request_room(Slot slot, RoomWanted room, Time now) {
-  const auto [request, is_new] = requests_.try_emplace(slot, Request{room, now});
+void SpaceMeter::request_room(InodeNumber file, Slot slot, RoomWanted room, Time now) {
+  const auto [request, is_new] = requests_.try_emplace(slot, Request{room, now, file});
   // The largest request wins, since the room for it serves the smaller ones too.
   if (room.bytes >= request->second.room.bytes || now >= request->second.at + kRoomRequestLasts)
-    request->second = {room, now};
+    request->second = {room, now, file};
+}
+
+void SpaceMeter::withdraw_requests(InodeNumber file) {
+  std::erase_if(requests_, [file](const auto& request) { return request.second.file == file; });
 }
 
 RoomRequests SpaceMeter::room_requests(Time now) const {

@@ -29,14 +29,18 @@ class SpaceMeter {
   /// The same for `df`: see shown_space().
   Result<std::optional<Space>> measure_shown(Namespace& names);
 
-  /// A migration waits for this room. The trash is purged for it, if that is enough. The request expires by itself.
-  void request_room(Slot slot, RoomWanted room, Time now);
+  /// The migration of `file` waits for this room. The trash is purged for it, if that is enough. The request expires by
+  /// itself.
+  void request_room(InodeNumber file, Slot slot, RoomWanted room, Time now);
+  /// Call it when the copying begins. Otherwise the room that the copy takes would be purged a second time.
+  void withdraw_requests(InodeNumber file);
   RoomRequests room_requests(Time now) const;
 
  private:
   struct Request {
     RoomWanted room;
     Time at{};
+    InodeNumber file = 0;
   };
 
   ClusterMap& map_;

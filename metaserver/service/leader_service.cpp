@@ -59,7 +59,8 @@ struct LeaderService::Parts {
         copies_mutex(env.loop),
         pools(leading, heartbeats, copies_mutex, options.plan),
         servers(leading, gate, heartbeats, pools, copies_mutex, options.plan),
-        redundancy(leading, pools, copies_mutex),
+        lowerings(leading),
+        redundancy(leading, pools, lowerings, copies_mutex),
         leadership(leading, calls, stale, heartbeats),
         restorer(leading, calls, slot_mover, leadership, pools, copies_mutex),
         held(leading, gate, calls),
@@ -71,8 +72,8 @@ struct LeaderService::Parts {
         trash(leading, gate, clock, options.plan, options.keep_left_open, holders, space),
         census(leading, gate, calls, options.plan.census),
         mover(leading, cuts, sessions),
-        follower(leading, gate, held, space, sessions, redundancy, mover),
-        moves(leading, redundancy, follower),
+        follower(leading, gate, held, space, sessions, redundancy, lowerings, mover),
+        moves(leading, lowerings, follower),
         settler(leading, calls),
         merger(leading, cuts, sessions),
         layers(leading, gate, calls, sessions, settler, merger),
@@ -83,10 +84,10 @@ struct LeaderService::Parts {
         snapshot_answers(leading, snapshots, scheduler, snapshot_space),
         mounts(leading, gate, heartbeats, lists, creator, space, locks, sessions),
         paths(leading),
-        health(leading, gate, options.plan, holders, snapshot_space, rescue),
+        health(leading, gate, options.plan, holders, snapshot_space, rescue, options.is_installed),
         fs_methods(leading, held, lists, cuts, locks, sessions, delegations, truncates, redundancy, clones, moves,
                    mounts),
-        folder_methods(leading, delegations, snapshot_answers),
+        folder_methods(leading, delegations, snapshot_answers, lowerings),
         name_methods(leading, delegations),
         admin_methods(leading, calls, cuts, sessions, health),
         ring_methods(leading, lost, slot_mover, restorer),
@@ -139,6 +140,7 @@ struct LeaderService::Parts {
   Mutex copies_mutex;
   PoolKeeper pools;
   ServerKeeper servers;
+  Lowerings lowerings;
   RedundancyKeeper redundancy;
   Leadership leadership;
   Restorer restorer;

@@ -68,6 +68,21 @@ Result<std::optional<RestorePlan::Target>> RestorePlan::stand_in_for(const Subje
   return std::optional(Target{there->inode, is_new, true});
 }
 
+/// A merge gives an existing folder the settings that it lacks, and these then apply to other people's files too.
+Result<void> RestorePlan::check_may_bring(const FolderRecord& settings, InodeNumber folder) {
+  if (subject_.is_admin()) return {};
+  MENDFS_TRY(const FolderRecord present, subject_.names().folder(folder));
+  MENDFS_TRY(const Duration retention, subject_.names().retention(folder));
+  FolderRecord merged = present;
+  take_settings(merged, settings);
+  const bool shortens_trash = merged.trash && Duration(*merged.trash) < retention;
+  const bool adds_quota = merged.quota_bytes != present.quota_bytes || merged.quota_files != present.quota_files;
+  if (!shortens_trash && !(adds_quota && is_elsewhere_)) return {};
+  return Error{ErrorCode::AccessDenied,
+               "a folder of the same name exists, and would get the deleted folder's quota or shorter trash period. "
+               "Restore into an empty folder with --to, or ask an administrator"};
+}
+
 /// Plans where a deleted folder goes, or the copy of a live one. Requires: its parent has a target.
 Result<void> RestorePlan::add_directory(const Subject::Folder& folder) {
   const InodeNumber inode = folder.attributes.inode;
@@ -82,7 +97,10 @@ Result<void> RestorePlan::add_directory(const Subject::Folder& folder) {
     if (is_elsewhere_ && !stand_in->is_new) MENDFS_TRY_VOID(check_writable(stand_in->folder));
     merged_.insert(inode);
     MENDFS_TRY(const std::optional<TrashRecord> entry, subject_.names().trash_entry(id));
-    if (entry && !entry->is_restored) take_settings(gained_[stand_in->folder], record);
+    if (entry && !entry->is_restored) {
+      if (!stand_in->is_new) MENDFS_TRY_VOID(check_may_bring(record, stand_in->folder));
+      take_settings(gained_[stand_in->folder], record);
+    }
   } else {
     MENDFS_TRY_VOID(put_into(parent, {0, 1}));
     ++amount_.directories;

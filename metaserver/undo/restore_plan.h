@@ -57,6 +57,7 @@ class RestorePlan {
   Result<Target> target_for(InodeNumber directory);
   Result<std::optional<Target>> stand_in_for(const Subject::Folder& folder, const Target& parent);
   Result<void> add_need(const Target& target, Need need);
+  Result<void> check_may_bring(const FolderRecord& settings, InodeNumber folder);
   Result<void> add_directory(const Subject::Folder& folder);
   Result<void> check_writable(InodeNumber folder);
   Result<void> put_into(const Target& target, Need need);

@@ -7,7 +7,8 @@
 namespace mendfs::metaserver {
 namespace {
 
-/// The reserve is a little more than the 64th of a disk below which placement takes the disk for full.
+/// The reserve is a little more than the 64th of a disk below which placement takes the disk for full. Both
+/// are capped on large disks: see DiskUse::capped().
 constexpr double kReservePart = 0.02;
 constexpr double kReservePartMax = 0.2;
 /// Purged space comes back after some seconds. A purge frees what recent writes would take, up to this part of the
@@ -36,7 +37,8 @@ double writable_min(double size, double largest_write) {
 /// Returns what writes and compaction lack on the dataserver, or 0.
 double lack_of_writes(const DiskUse& use, Slot slot, double dead, double written, double largest_write) {
   const double size = use.size(slot);
-  const double reserve = std::max(size * kReservePart, std::min(size * kReservePartMax, largest_write));
+  const double reserve =
+      std::max(size * use.capped(slot, kReservePart), std::min(size * kReservePartMax, largest_write));
   const double free_soon = use.free_now(slot) + std::max(dead - size * kDeadPartLeft, 0.0);
   double lack = 0;
   if (free_soon < reserve) lack = std::max(reserve, std::min(reserve + written, size * kPurgedToPartMax)) - free_soon;
@@ -78,7 +80,7 @@ SpaceWanted::SpaceWanted(const DiskUse& use, const RingWatch& watch, const Deman
     if (lack <= 0) continue;
     lacking_[slot] = lack;
     margins_[slot] = use.free(slot) + lack;
-    const double little = use.size(slot) * kTooLittlePart;
+    const double little = use.size(slot) * use.capped(slot, kTooLittlePart);
     too_little_ =
         std::min(too_little_, static_cast<std::uint64_t>(is_full(slot) ? std::min(little, kTooLittleIfFull) : little));
   }

@@ -181,6 +181,8 @@ Task<Result<void>> TrashEditor::restore_some(Subject& subject, RestoreTrash comm
   entries.reserve(command.items.size());
   for (const RestoreTrash::Item& item : command.items) {
     MENDFS_CO_TRY(entries.emplace_back(), subject.names().trash_entry(item.id));
+    if (entries.back() && !entries.back()->is_directory)
+      MENDFS_CO_TRY_VOID(co_await lowerings_.protect(item.into, entries.back()->inode));
   }
   Command::Body body = std::move(command);
   MENDFS_CO_TRY(const std::string packed, co_await submit_seen(std::move(body)));
@@ -291,6 +293,7 @@ Task<Result<void>> TrashEditor::restore_version(Subject& subject, protocol::Tras
       co_return Error{ErrorCode::NotSupported,
                       "an editor has left this version with a ~ behind its name. Until `mend upgrade finish`, restore "
                       "it by that name"};
+    if (entry) MENDFS_CO_TRY_VOID(co_await lowerings_.protect(base, entry->inode));
   }
   command.into = base;
   command.by.uid = subject.user().uid;

@@ -14,6 +14,7 @@
 #include "env/mutex.h"
 #include "env/task.h"
 #include "metaserver/cluster/leading.h"
+#include "metaserver/placement/lowerings.h"
 #include "metaserver/undo/restore_plan.h"
 #include "metaserver/undo/subject.h"
 #include "metaserver/undo/trash_search.h"
@@ -22,7 +23,7 @@ namespace mendfs::metaserver {
 
 class TrashEditor {
  public:
-  explicit TrashEditor(Leading& leading) : leading_(leading), turn_(leading.loop) {}
+  TrashEditor(Leading& leading, Lowerings& lowerings) : leading_(leading), lowerings_(lowerings), turn_(leading.loop) {}
 
   /// Take this lock before you make the Subject, and hold it during the calls below.
   Task<Mutex::Lock> turn() { return turn_.lock(); }
@@ -49,6 +50,7 @@ class TrashEditor {
   Task<Result<std::string>> submit_seen(Command::Body body);
 
   Leading& leading_;
+  Lowerings& lowerings_;
   Mutex turn_;
   std::uint64_t last_index_ = 0;
 };

@@ -195,6 +195,76 @@ TEST_CASE_METHOD(SmallLab, "a write waits for as long as the trash is being purg
   CHECK(written->ok());
 }
 
+TEST_CASE("a write outwaits a purge of more than five minutes", "[undo]") {
+  Lab lab({{0, 4 << 20}, {0, 4 << 20}});
+  lab.keep_for(24h);
+  std::vector<client::HandleId> handles;
+  for (int i = 0; i < 60; ++i) {
+    const InodeNumber file = lab.file(fmt::format("/lab/{}", i), std::string(48 << 10, 'x'));
+    handles.push_back(lab.done(lab.files->open(file, {})).handle);
+  }
+  const std::unique_ptr<client::Filesystem> other = lab.mount();
+  std::optional<Result<InodeNumber>> written;
+  Scope scope;
+  scope.spawn(detail::keep_result(make_path(*other, "/lab/new", kFile, std::string(1200 << 10, 'x')), &written));
+  // Each file is purged at once, but frees nothing while it is open.
+  for (int i = 0; i < 60; ++i) {
+    lab.remove(fmt::format("/lab/{}", i));
+    lab.world.run_for(6s);
+  }
+  REQUIRE_FALSE(written.has_value());
+  for (const client::HandleId handle : handles) lab.files->release(handle);
+  REQUIRE(lab.world.run_until([&] { return written.has_value(); }, 60s));
+  CHECK(written->ok());
+}
+
+TEST_CASE_METHOD(SmallLab, "a migration purges the trash only once it can begin", "[undo]") {
+  const InodeNumber large = file("/lab/large", std::string(300 << 10, 'x'));
+  for (int i = 0; i < 8; ++i) {
+    file(fmt::format("/lab/{}", i), std::string(50 << 10, 'x'));
+    remove(fmt::format("/lab/{}", i));
+  }
+  const client::HandleId handle = done(files->open(large, {.write = true})).handle;
+  world.run_for(5s);
+  call("ns.set_redundancy", {"/lab", 0, 0, 4096});
+  world.run_for(30s);
+  CHECK(trash().size() == 8);
+  files->release(handle);
+  world.run_for(90s);
+  CHECK(done(find_path(*files, "/lab/large")).layout.block_size == 4096);
+  CHECK(trash().size() < 8);
+  CHECK_FALSE(trash().empty());
+}
+
+TEST_CASE("a drain counts on the trash only after the undo window of a restore", "[undo]") {
+  Lab lab(std::vector<Cluster::Seat>(3, {.disk_size = 2U << 20}));
+  lab.keep_for(24h);
+  for (int i = 0; i < 21; ++i) {
+    lab.file(fmt::format("/lab/{}", i), std::string(100 << 10, 'x'));
+    lab.remove(fmt::format("/lab/{}", i));
+  }
+  const std::string name = *lab.call("checkpoint.create").get<std::string>();
+  REQUIRE(lab.cluster.meta().disk().make_directory("checkpoints/" + name).ok());
+  lab.call("checkpoint.restore", {rpc::Value(name)});
+  REQUIRE(lab.world.run_until([&] { return !lab.cluster.meta_host()->ended().empty(); }, 60s));
+  lab.cluster.start(lab.cluster.meta());
+  REQUIRE(lab.world.run_until([&] { return lab.cluster.meta_host()->serving(); }, 200s));
+  lab.files = lab.mount();
+  lab.world.run_for(10s);
+  const auto drain = [&] {
+    return run(lab.world, rpc::call(lab.machine.env().network, lab.cluster.meta_address(), "ring.drain_server",
+                                    {rpc::Value(2)}, lab.world.now() + 20s));
+  };
+  const Result<rpc::Value> refused = drain();
+  REQUIRE_FALSE(refused.ok());
+  CHECK_THAT(refused.error().message, Catch::Contains("too full"));
+  CHECK(lab.trash().size() == 21);
+  lab.call("checkpoint.accept");
+  REQUIRE(drain().ok());
+  lab.world.run_for(60s);
+  CHECK(lab.trash().size() < 21);
+}
+
 TEST_CASE_METHOD(SmallLab, "an entry gives way that had another name when space ran short", "[undo]") {
   protocol::LinkRequest link;
   link.inode = file("/lab/f", std::string(400 << 10, 'x'));
@@ -356,6 +426,64 @@ TEST_CASE_METHOD(Lab, "what is restored gets the copies of its folder", "[undo]"
   CHECK(copies_after(folder_op::RestoreVersion{1}, "/lab/paper", "/lab/paper") == 3);
   CHECK(copies_after(folder_op::RestoreTrash{}, "/lab/tree", "/lab/tree/f") == 3);
   CHECK(copies_after(folder_op::RestoreTrash{}, "/lab/scratch", "/lab/scratch/f") == 1);
+}
+
+TEST_CASE_METHOD(Lab, "a restore from the trash amid a lowering lowers no restored or moved file", "[undo]") {
+  keep_for(1h);
+  for (const char* path : {"/moved", "/lab/deleted", "/lab/paper", "/lab/new"}) file(path, path);
+  remove("/lab/deleted");
+  done(rename_path(*files, "/lab/new", "/lab/paper"));
+  // The lowering lasts for as long as this file is open for writing.
+  const client::HandleId handle = done(files->open(file("/lab/busy", "busy"), {.write = true})).handle;
+  call("ns.set_redundancy", {"/lab", 1, 1, 0});
+  done(rename_path(*files, "/moved", "/lab/moved"));
+  world.run_for(5s);
+  REQUIRE(ask(folder_op::RestoreTrash{}, "/lab/deleted").ok());
+  REQUIRE(ask(folder_op::RestoreVersion{1}, "/lab/paper").ok());
+  files->release(handle);
+  world.run_for(40s);
+  const auto copies_of = [&](const char* path) { return done(find_path(*files, path)).layout.copy_count; };
+  CHECK(copies_of("/lab/busy") == 1);
+  CHECK(copies_of("/lab/moved") == 2);
+  CHECK(copies_of("/lab/deleted") == 2);
+  CHECK(copies_of("/lab/paper") == 2);
+}
+
+TEST_CASE_METHOD(Lab, "a restore from the trash does not repeat an administrator's setting in subfolders", "[undo]") {
+  keep_for(1h);
+  file("/precious", "precious");
+  file("/lab/deleted", "deleted");
+  remove("/lab/deleted");
+  const client::HandleId handle = done(files->open(file("/lab/busy", "busy"), {.write = true})).handle;
+  folder("/lab/sub");
+  for (int repeat = 0; repeat < 2; ++repeat) {
+    call("ns.set_redundancy", {"/lab", 1, 1, 0});
+    world.run_for(10s);
+  }
+  done(rename_path(*files, "/precious", "/lab/sub/precious"));
+  REQUIRE(ask(folder_op::RestoreTrash{}, "/lab/deleted").ok());
+  world.run_for(10s);
+  files->release(handle);
+  world.run_for(40s);
+  CHECK(done(find_path(*files, "/lab/busy")).layout.copy_count == 1);
+  CHECK(done(find_path(*files, "/lab/sub/precious")).layout.copy_count == 2);
+}
+
+TEST_CASE_METHOD(Lab, "a user's restore gives an existing folder no shorter trash and no foreign quota", "[undo]") {
+  keep_for(1h);
+  for (const char* path : {"/lab/t", "/shared", "/shared/t", "/empty"}) give(folder(path), kAnn);
+  const bool has_quota = GENERATE(false, true);
+  set("/lab/t", has_quota ? protocol::FolderSettings{.quota_files = 5} : protocol::FolderSettings{.trash = 0});
+  remove("/lab/t");
+  folder_op::RestoreTrashTo restore{.to = "/shared"};
+  const Result<FolderReply> refused = ask(restore, "/lab/t", kAnn);
+  REQUIRE(refused.code() == ErrorCode::AccessDenied);
+  CHECK_THAT(refused.error().message, Catch::Contains("ask an administrator"));
+  SECTION("an empty folder takes it") {
+    restore.to = "/empty";
+    CHECK(ask(restore, "/lab/t", kAnn).ok());
+  }
+  SECTION("an administrator may merge it") { CHECK(ask(restore, "/lab/t").ok()); }
 }
 
 TEST_CASE_METHOD(Lab, "a restored folder shows its snapshots again", "[undo]") {

@@ -15,8 +15,9 @@ namespace mendfs::client {
 namespace {
 
 constexpr auto kSpaceAskEvery = std::chrono::seconds(2);
-/// Other writers may take all the space that is freed, so a write does not wait for a purge longer than this.
-constexpr auto kFreeingWaitMax = std::chrono::minutes(5);
+/// A move off a full dataserver can take hours, and frees nothing until it is done. A purge has no such limit, since it
+/// ends at the latest when the trash is empty.
+constexpr auto kMoveWaitMax = std::chrono::minutes(5);
 
 /// Why it is not to be sent any more.
 std::optional<Error> end_of(const Delivery& delivery, const Retry& retry) {
@@ -198,14 +199,14 @@ Task<bool> Sender::is_full(Delivery* delivery) {
   const bool gives_up = is_late && !full_disks_.is_being_freed(range, now);
   if (gives_up || now >= space_asked_at_[range] + kSpaceAskEvery) {
     space_asked_at_[range] = now;
-    const bool is_being_freed = co_await is_space_being_freed(range);
+    const bool is_being_freed = co_await is_space_being_freed(range, waited);
     if (is_being_freed) full_disks_.hear_of_freeing(range, loop_.now());
   }
-  co_return is_late && (waited >= kFreeingWaitMax || !full_disks_.is_being_freed(range, loop_.now()));
+  co_return is_late && !full_disks_.is_being_freed(range, loop_.now());
 }
 
 /// Without a leader nothing is purged yet, so silence counts as yes. A refusal, as from an older leader, counts as no.
-Task<bool> Sender::is_space_being_freed(Range range) {
+Task<bool> Sender::is_space_being_freed(Range range, Duration waited) {
   std::vector<rpc::Value> parameters;
   parameters.emplace_back(std::int64_t{static_cast<std::uint32_t>(range)});
   Address leader = meta_.metaservers().front();
@@ -214,7 +215,7 @@ Task<bool> Sender::is_space_being_freed(Range range) {
       co_await rpc::call(network_, std::move(leader), "space.status", std::move(parameters), deadline);
   if (answer.code() == ErrorCode::Unavailable || answer.code() == ErrorCode::OutcomeUnknown) co_return true;
   const Result<answers::SpaceStatus> status = rpc::from_answer<answers::SpaceStatus>(answer);
-  co_return status.ok() && status->is_being_freed;
+  co_return status.ok() && (status->is_purging || (status->is_being_freed && waited < kMoveWaitMax));
 }
 
 void Sender::end(const Delivery& delivery, bool is_committed) {

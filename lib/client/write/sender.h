@@ -97,7 +97,7 @@ class Sender {
   Task<Error> find_new_place(const Delivery* delivery);
   void begin_anew(protocol::WriteRequest* request);
   Task<bool> is_full(Delivery* delivery);
-  Task<bool> is_space_being_freed(Range range);
+  Task<bool> is_space_being_freed(Range range, Duration waited);
   bool are_all_up(Range range) const;
   std::uint64_t answered_below() const { return unanswered_.empty() ? next_sequence_ : *unanswered_.begin(); }
 

@@ -192,6 +192,17 @@ Task<void> Operator::until_followed() {
     if (members != nullptr && !rpc::list(*members, "waiting").empty()) {
       waits_for_ = rpc::text(*rpc::list(*members, "waiting").front().get<rpc::Struct>(), "reason");
       env_.log.info("a file is kept as before: {}", waits_for_);
+      // specification/files.md: "that folder's lowering waits until an administrator repeats `mend set`".
+      const std::vector<rpc::Struct> all_waiting = rpc::structs(*members, "waiting");
+      for (const rpc::Struct& waiting : all_waiting) {
+        if (rpc::text(waiting, "reason").find("repeat `mend set`") == std::string::npos) continue;
+        std::vector<rpc::Value> parameters{rpc::text(waiting, "path"), 0, 0, 0};
+        std::vector<rpc::Value> about_folder = parameters;
+        const Result<rpc::Value> setting = co_await ask("ns.set_redundancy", std::move(about_folder));
+        if (!setting.ok()) continue;
+        parameters[1] = rpc::number(*setting->get<rpc::Struct>(), "copies");
+        (void)co_await ask("ns.set_redundancy", std::move(parameters));
+      }
     }
     co_await sleep_for(env_.loop, 1s);
   }

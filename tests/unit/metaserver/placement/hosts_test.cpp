@@ -189,6 +189,21 @@ TEST_CASE("copies that protect against the loss of no host stop at 80 % of a dis
   }
 }
 
+TEST_CASE("the only working copy gets a second one beyond 80 % of a disk, and users can still write", "[hosts]") {
+  ClusterModel model(hosts_with(2, {600, 600}), {.copy_count = 2, .write_min = 1});
+  const bool do_all_fit = GENERATE(true, false);
+  fill_to(model, do_all_fit ? 0.43 : 0.7);
+  const RingNumber file = model.make_file();
+  switch_host(model, "h1", false);
+  model.run(kUntilReplaced);
+  CHECK(model.is_whole() == do_all_fit);
+  CHECK(model.fullest_after_a_move > 0.8);
+  CHECK(model.fullest_after_a_move <= 15.0 / 16);
+  CHECK(model.waits().requests.empty());
+  const double shown = shown_by_df(model);
+  CHECK(grow_one_file(model, file) >= 0.7 * shown);
+}
+
 TEST_CASE("a repair onto another host asks for room, but only after the delay", "[hosts]") {
   ClusterModel model(hosts_with(4, {600}), {.copy_count = 3, .write_min = 2});
   fill_to(model, 0.85);

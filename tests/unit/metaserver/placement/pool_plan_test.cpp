@@ -208,4 +208,30 @@ TEST_CASE("a file is migrated only to a ring that has room for it", "[pool]") {
   CHECK_FALSE(ring_with_room(pool, model.lists(), disks, 7, 3000U << 20).has_value());
 }
 
+TEST_CASE("a migration asks for room only on the disks of one ring, and that room is enough", "[pool]") {
+  ClusterModel model(hosts_with(40, {600}));
+  const PoolRecord& pool = model.state.pools.front();
+  const std::uint64_t size = 3000U << 20;
+  const RoomRequests requests = room_to_migrate(pool, model.lists(), DiskUse(model.ring, model.watch), size);
+  CHECK(requests.size() <= kRingWidthMax);
+  for (const auto& [slot, room] : requests) {
+    protocol::HeartbeatReply reply = *model.watch.view(slot).last;
+    reply.total_bytes = reply.free_bytes = static_cast<std::uint64_t>(room.bytes / (1 - room.part_kept));
+    model.watch.heard(slot, std::move(reply), model.now);
+  }
+  CHECK(ring_with_room(pool, model.lists(), DiskUse(model.ring, model.watch), 7, size).has_value());
+}
+
+TEST_CASE("large disks take new and migrated files while they have the reserve of the trash free", "[pool]") {
+  ClusterModel model(hosts_with(3, {16 * kMiB, 16 * kMiB}), {.copy_count = 3, .write_min = 2});
+  model.fill(kTiB / 64, kTiB, model.capacity() / 2);
+  REQUIRE(model.settle());
+  for (ClusterModel::Server& server : model.servers) server.size = server.used + 32e9;
+  REQUIRE(model.settle());
+  const PoolRecord& pool = model.state.pools.front();
+  CHECK(std::ranges::any_of(pool.rings, [](const PoolRecord::Ring& ring) { return ring.weight > 0; }));
+  CHECK(ring_with_room(pool, model.lists(), DiskUse(model.ring, model.watch), 7, 1U << 30).has_value());
+  CHECK(model.count_sharing_a_host() == 0);
+}
+
 }  // namespace mendfs::metaserver

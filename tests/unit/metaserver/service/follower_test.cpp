@@ -76,6 +76,17 @@ class FollowerFixture {
     for (int i = 0; i < 100 && rpc::number(set(path, 0), "following") > 0; ++i) cluster->live(kSessionA, 1s);
     return rpc::number(set(path, 0), "following") == 0;
   }
+  /// No file is migrated from now until change_leader().
+  void hold_migrations() {
+    cluster->kill_node(3);
+    cluster->live(kSessionA, 3s);
+  }
+  void change_leader() {
+    cluster->kill_server();
+    cluster->start_node(3);
+    REQUIRE(cluster->start_server().ok());
+    cluster->live(kSessionA, 30s);
+  }
 
   std::unique_ptr<Cluster> cluster;
 
@@ -134,6 +145,61 @@ TEST_CASE_METHOD(FollowerFixture, "a move never lowers copies, but setting the f
   set("/one", 1);
   REQUIRE(has_followed("/"));
   CHECK(copies_of(moved[0]) == 1);
+}
+
+TEST_CASE_METHOD(FollowerFixture, "a new leader lowers nothing that was moved in during a lowering", "[follower]") {
+  const InodeNumber one = folder(kRootInode, "one");
+  const InodeNumber old = file(one, "old");
+  const InodeNumber other = file(folder(kRootInode, "other"), "f");
+  const InodeNumber moved = file(kRootInode, "f");
+  const InodeNumber deep = file(folder(kRootInode, "d"), "f");
+  hold_migrations();
+  set("/one", 1);
+  set("/other", 1);
+  SECTION("a file") { move(kRootInode, "f", one); }
+  SECTION("a hard link") { link(moved, one, "f"); }
+  SECTION("a folder") { move(kRootInode, "d", one); }
+  SECTION("a file, before the folder gets another setting") {
+    move(kRootInode, "f", one);
+    REQUIRE(cluster->call_by_hand("ns.set_redundancy", {"/one", 0, 0, 0, 0, false}).ok());
+  }
+  change_leader();
+  CHECK(copies_of(moved) == 2);
+  CHECK(copies_of(deep) == 2);
+  CHECK(copies_of(other) == 1);
+  const std::vector<rpc::Struct> waiting = rpc::structs(set("/", 0), "waiting");
+  REQUIRE(waiting.size() == 1);
+  CHECK(rpc::text(waiting[0], "path") == "/one");
+  CHECK_THAT(rpc::text(waiting[0], "reason"), Catch::Contains("repeat `mend set`"));
+  set("/one", 1);
+  REQUIRE(has_followed("/"));
+  CHECK(copies_of(old) == 1);
+}
+
+TEST_CASE_METHOD(FollowerFixture, "a new leader finishes a lowering into which nothing with more copies was moved",
+                 "[follower]") {
+  const InodeNumber one = folder(kRootInode, "one");
+  const InodeNumber old = file(one, "old");
+  file(folder_with("scratch", 1), "f");
+  hold_migrations();
+  set("/one", 1);
+  move(cluster->lookup(kSessionA, "scratch").reply.inode, "f", one);
+  change_leader();
+  CHECK(has_followed("/"));
+  CHECK(copies_of(old) == 1);
+}
+
+TEST_CASE_METHOD(FollowerFixture, "repeating a setting lowers no file in a folder that is moved in afterwards",
+                 "[follower]") {
+  const InodeNumber one = folder_with("one", 1);
+  const InodeNumber tree = folder_with("tree", 1);
+  const InodeNumber precious = file(kRootInode, "f");
+  move(kRootInode, "f", tree);
+  file(one, "f");
+  set("/one", 1);
+  move(kRootInode, "tree", one);
+  REQUIRE(has_followed("/"));
+  CHECK(copies_of(precious) == 2);
 }
 
 TEST_CASE_METHOD(FollowerFixture, "a change of the audit lowers no file in a subfolder", "[follower]") {
@@ -214,11 +280,15 @@ TEST_CASE_METHOD(FollowerFixture, "more files are moved than the leader lists in
   cluster->live(kSessionA, 3s);
   std::vector<InodeNumber> moved;
   const std::uint64_t usual = std::exchange(page_size_max, 3);
+  // Files that are open for writing cannot be migrated, so they stay on the list.
   for (int i = 0; i < 10; ++i) {
-    moved.push_back(file(kRootInode, std::to_string(i)));
+    moved.push_back(file(kRootInode, std::to_string(i), true));
     CHECK(cluster->call(renaming(kRootInode, std::to_string(i), three)).ok());
   }
   cluster->live(kSessionA, 10s);
+  CHECK(rpc::structs(set("/three", 0), "waiting").size() == 3);
+  for (const InodeNumber inode : moved) close(inode);
+  cluster->live(kSessionA, 30s);
   page_size_max = usual;
   for (const InodeNumber inode : moved) CHECK(copies_of(inode) == 3);
 }

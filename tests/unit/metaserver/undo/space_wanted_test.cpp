@@ -49,15 +49,18 @@ struct LargeDisks {
 
 TEST_CASE_METHOD(LargeDisks, "the trash is purged only for the reserve, and then for a minute of writes", "[trash]") {
   const SpaceWanted::Demand busy{.written = {{0, kPercent / 10}}};
-  fill(97.5);
+  // The reserve is 32 GB, or 0.2 %.
+  fill(99.75);
   CHECK(lack(0, busy) == 0);
-  fill(98.5);
-  CHECK(lack(0) == Approx(0.5));
-  CHECK(lack(0, busy) == Approx(0.6));
+  fill(99.85);
+  CHECK(lack(0) == Approx(0.05));
+  CHECK(lack(0, busy) == Approx(0.15));
+  // The small files that stay in the trash must leave most of the reserve free.
+  CHECK(SpaceWanted(DiskUse(ring, watch), watch, {}).too_little() <= 16'000'000'001);
 }
 
 TEST_CASE_METHOD(LargeDisks, "dead bytes spare the trash, but not while writes are refused", "[trash]") {
-  fill(92, 7);
+  fill(92, 7.9);
   CHECK(lack(0) == 0);
   fill(92, 8);
   CHECK(lack(0) > 0);

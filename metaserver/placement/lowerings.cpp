@@ -1,0 +1,129 @@
+#include "metaserver/placement/lowerings.h"
+
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <utility>
+
+namespace mendfs::metaserver {
+namespace {
+
+/// Files lose protection only where an administrator has asked for that, by lowering the folder's settings or by
+/// repeating them. Any user can cause the other migrations, with a move or a restore from the trash.
+bool asks_to_weaken(const StorageSetting& old, const StorageSetting& now) { return old == now || is_weaker(now, old); }
+
+}  // namespace
+
+bool is_weaker(const Redundancy& one, const Redundancy& other) {
+  return std::pair(one.copy_count, one.write_min) < std::pair(other.copy_count, other.write_min);
+}
+
+Result<StorageSetting> storage_setting_of(Namespace& names, InodeNumber inode) {
+  MENDFS_TRY(const protocol::Attributes attributes, names.attributes(inode));
+  if (!S_ISREG(attributes.mode) && !S_ISDIR(attributes.mode))
+    return Error{ErrorCode::InvalidArgument, "only files and folders have copies"};
+  MENDFS_TRY(const Redundancy redundancy, names.setting_of(attributes.layout));
+  return StorageSetting{redundancy, attributes.layout.stripe_blocks, attributes.audit};
+}
+
+std::optional<FollowingRecord> Lowerings::record_of(InodeNumber folder) {
+  const Result<std::map<InodeNumber, FollowingRecord>> next = leading_.names.following(folder - 1, 1);
+  if (!next.ok() || !next->contains(folder)) return std::nullopt;
+  return next->at(folder);
+}
+
+/// Returns what a new leader would conclude from the metadata.
+Lowerings::Extent Lowerings::logged_extent(InodeNumber folder) {
+  const std::optional<FollowingRecord> record = record_of(folder);
+  if (!record) return Extent::Nothing;
+  const Result<StorageSetting> now = storage_setting_of(leading_.names, folder);
+  const auto is_lowering = [&](const StorageSetting& old) { return asks_to_weaken(old, *now); };
+  if (!now.ok() || std::ranges::none_of(record->before, is_lowering)) return Extent::Nothing;
+  const auto is_stronger = [&](const StorageSetting& old) { return is_weaker(*now, old); };
+  return std::ranges::all_of(record->before, is_stronger) ? Extent::Files : Extent::Unknown;
+}
+
+Lowerings::Extent Lowerings::extent(InodeNumber folder) {
+  const auto known = known_.find(folder);
+  return known == known_.end() ? logged_extent(folder) : known->second.extent;
+}
+
+bool Lowerings::is_exempt(InodeNumber folder, InodeNumber inode) const {
+  const auto known = known_.find(folder);
+  return known != known_.end() && known->second.exempt.contains(inode);
+}
+
+/// Requires: `changing_` is held.
+Task<Result<Outcome>> Lowerings::log_setting(InodeNumber folder, StorageSetting setting) {
+  // After this command the metadata may no longer prove that nothing has arrived.
+  if (logged_extent(folder) == Extent::Files) known_.try_emplace(folder);
+  Command::Body body = SetRedundancy{.directory = folder,
+                                     .block_size = setting.block_size,
+                                     .copy_count = setting.copy_count,
+                                     .write_min = setting.write_min,
+                                     .servers = {},
+                                     .stripe_blocks = setting.stripe_blocks,
+                                     .audit = setting.audit};
+  co_return co_await leading_.submitter.submit_durable(std::move(body));
+}
+
+Task<Result<Outcome>> Lowerings::set(InodeNumber folder, StorageSetting setting) {
+  const Mutex::Lock lock = co_await changing_.lock();
+  MENDFS_CO_TRY(const StorageSetting present, storage_setting_of(leading_.names, folder));
+  // This comes first, because the migration can begin as soon as the command is applied.
+  const bool is_lowering = asks_to_weaken(present, setting);
+  if (is_lowering)
+    known_[folder] = {.extent = present == setting ? Extent::Tree : Extent::Files, .serial = ++last_serial_};
+  Result<Outcome> outcome = co_await log_setting(folder, setting);
+  if (is_lowering && !refusal_of(outcome).ok()) known_.erase(folder);
+  co_return outcome;
+}
+
+Task<Result<void>> Lowerings::raise(InodeNumber folder, StorageSetting setting) {
+  const Mutex::Lock lock = co_await changing_.lock();
+  MENDFS_CO_TRY(const StorageSetting present, storage_setting_of(leading_.names, folder));
+  if (setting.copy_count <= present.copy_count) co_return Result<void>();
+  const Result<Outcome> outcome = co_await log_setting(folder, setting);
+  co_return refusal_of(outcome);
+}
+
+Task<Result<void>> Lowerings::protect(InodeNumber folder, InodeNumber inode) {
+  const Extent reach = extent(folder);
+  if (reach == Extent::Nothing || reach == Extent::Unknown) co_return Result<void>();
+  const Result<InodeRecord> record = leading_.names.record(inode);
+  const Result<StorageSetting> own = storage_setting_of(leading_.names, inode);
+  const Result<StorageSetting> around = storage_setting_of(leading_.names, folder);
+  if (!record.ok() || !own.ok() || !around.ok()) co_return Result<void>();
+  // A folder with the same settings may contain files that have more copies.
+  if (!is_weaker(*around, *own) && !(record->is_directory() && reach == Extent::Tree)) co_return Result<void>();
+  known_[folder].exempt.insert(inode);
+  if (logged_extent(folder) != Extent::Files) co_return Result<void>();
+  const Mutex::Lock lock = co_await changing_.lock();
+  if (logged_extent(folder) != Extent::Files) co_return Result<void>();
+  MENDFS_CO_TRY(const StorageSetting present, storage_setting_of(leading_.names, folder));
+  // An administrator may have lowered the folder further during the wait, which ends all exemptions.
+  known_[folder].exempt.insert(inode);
+  const Result<Outcome> outcome = co_await log_setting(folder, present);
+  co_return refusal_of(outcome);
+}
+
+std::uint64_t Lowerings::serial(InodeNumber folder) const {
+  const auto known = known_.find(folder);
+  return known == known_.end() ? 0 : known->second.serial;
+}
+
+void Lowerings::record_pass(InodeNumber folder, std::uint64_t serial) {
+  const auto known = known_.find(folder);
+  if (known != known_.end() && known->second.serial == serial) known->second.extent = Extent::Files;
+}
+
+Task<Result<void>> Lowerings::end(InodeNumber folder, std::uint64_t since) {
+  Command::Body body = EndFollowing{.folder = folder, .since = since};
+  MENDFS_CO_TRY_VOID(co_await leading_.commit(std::move(body)));
+  // A command that is under way may begin the folder's migration again, and then needs the exemptions.
+  const Mutex::Lock lock = co_await changing_.lock();
+  if (!record_of(folder)) known_.erase(folder);
+  co_return Result<void>();
+}
+
+}  // namespace mendfs::metaserver

@@ -1,0 +1,74 @@
+// Decides which files a migration may give fewer copies or a lower write minimum. Loop thread only.
+//
+// A lowering covers what was in the folder when an administrator set it, and nothing that users move or restore there
+// afterwards. Only the leader's memory lists those arrivals. Before the first of them, the leader therefore logs the
+// folder's present settings again, which adds them to the former settings in its FollowingRecord. A later leader goes
+// on with a lowering only if all former settings are stronger than the present ones, which proves that nothing has
+// arrived. Otherwise it keeps all copies until an administrator sets the folder again.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+
+#include "env/mutex.h"
+#include "env/task.h"
+#include "metaserver/cluster/leading.h"
+
+namespace mendfs::metaserver {
+
+/// Returns true if `one` has fewer copies than `other`, or as many copies and a lower write minimum.
+bool is_weaker(const Redundancy& one, const Redundancy& other);
+
+/// Returns how a file is stored now, or how a folder is set.
+Result<StorageSetting> storage_setting_of(Namespace& names, InodeNumber inode);
+
+class Lowerings {
+ public:
+  explicit Lowerings(Leading& leading) : leading_(leading), changing_(leading.loop) {}
+
+  /// What the migration of a folder may weaken.
+  enum class Extent {
+    Nothing,
+    Files,    // its files, and the subfolders that had its former settings
+    Tree,     // also the files in subfolders that have its present settings, since an administrator repeated these
+    Unknown,  // a lowering was asked for, but only an earlier leader knew what has arrived since
+  };
+  Extent extent(InodeNumber folder);
+  /// Whether the file or subfolder has arrived during the lowering of `folder`, and so stays as it is.
+  bool is_exempt(InodeNumber folder, InodeNumber inode) const;
+
+  /// Durably gives a folder these settings on behalf of an administrator. Weaker or repeated settings begin a lowering.
+  Task<Result<Outcome>> set(InodeNumber folder, StorageSetting setting);
+  /// Durably gives a folder these settings if they have more copies than it has.
+  Task<Result<void>> raise(InodeNumber folder, StorageSetting setting);
+  /// Exempts a file or folder that gets a name in `folder` from a lowering there. Call it before the name is logged.
+  Task<Result<void>> protect(InodeNumber folder, InodeNumber inode);
+  /// Returns a number that changes whenever an administrator begins a lowering of the folder.
+  std::uint64_t serial(InodeNumber folder) const;
+  /// Call it after a complete pass over the folder, with the serial() from before that pass. Any user can cause another
+  /// pass, which must not repeat the settings of the subfolders, since files may have been moved there by then.
+  void record_pass(InodeNumber folder, std::uint64_t serial);
+  /// Ends the migration of the folder. `since` is that of its FollowingRecord.
+  Task<Result<void>> end(InodeNumber folder, std::uint64_t since);
+
+ private:
+  /// A lowering of which this leader knows all arrivals.
+  struct Known {
+    Extent extent = Extent::Files;
+    std::uint64_t serial = 0;
+    std::set<InodeNumber> exempt = {};
+  };
+
+  std::optional<FollowingRecord> record_of(InodeNumber folder);
+  Extent logged_extent(InodeNumber folder);
+  Task<Result<Outcome>> log_setting(InodeNumber folder, StorageSetting setting);
+
+  Leading& leading_;
+  std::map<InodeNumber, Known> known_;
+  std::uint64_t last_serial_ = 0;
+  Mutex changing_;  // held from reading a folder's settings until the new ones are applied
+};
+
+}  // namespace mendfs::metaserver
