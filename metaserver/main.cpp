@@ -1,5 +1,6 @@
 #include <unistd.h>
 
+#include "cli/host_disks.h"
 #include "cli/known_metaservers.h"
 #include "env/posix/system/place.h"
 #include "env/posix/system/service_manager.h"
@@ -18,6 +19,11 @@ std::optional<answers::Referral> referral_of_host(const Address& self) {
   for (const Address& address : known.addresses)
     if (address != self) referral.metaservers.push_back(to_string(address));
   return referral;
+}
+
+/// A host whose servers were started by hand may have joined only to fetch the cluster key. It then lists no disks.
+bool is_set_up_by_mend(const Address& self) {
+  return cli::KnownMetaservers::read().has_one_of({self}) && !cli::dataservers_of_host().empty();
 }
 
 }  // namespace
@@ -51,6 +57,7 @@ int main(int argc, char** argv) {
   server_options.copy_count = options.redundancy.copies.value_or(kCopyCountDefault);
   server_options.write_min = options.redundancy.write_min;
   server_options.has_lab = options.has_lab;
+  server_options.is_installed = is_set_up_by_mend(options.known_as);
   server_options.plan = options.plan;
   server_options.block_size = options.redundancy.block_size.value_or(kBlockSizeDefault);
   server_options.checkpoint_every = std::chrono::minutes(options.checkpoint_minutes);

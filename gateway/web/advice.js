@@ -24,7 +24,8 @@ const aboutClock = (slot) => Math.abs(slot.clock_lead_ms ?? 0) > CLOCK_LEAD_MS &
 export function advice(status) {
   if (status.state === "down")
     return [{ level: "bad", title: "No metaserver answers", page: "metadata",
-      text: `Start the metaserver at ${status.metaserver} again. Until then, the filesystem is unavailable.` }];
+      text: `Start the metaserver at ${status.metaserver} again. If it is running, type mend status to see why it does not ` +
+        "lead. Until a metaserver leads, the filesystem is unavailable." }];
   const findings = status.verdict?.findings ??
     [{ level: "bad", about: "metaservers", title: "The metaserver reports no health status", advice: "It may run another version." }];
   return [

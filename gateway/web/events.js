@@ -25,16 +25,16 @@ function fileOf(event, paths) {
 /** [level, name, the rest] */
 function wordsOf(event, paths, status) {
   if (event.what === "expired early") {
-    const why = event.node ? `${nameOfNode(event.node)} needed the space` : "it had too many entries";
-    return ["warn", `${plural(event.files, "file")} left the trash early`, `${bytes(event.bytes)}: ${why}`];
+    const why = event.node ? `${nameOfNode(event.node)} needed the space` : "the trash had too many items";
+    return ["warn", `${plural(event.files, "file was", "files were")} purged from the trash early`, `${bytes(event.bytes)}: ${why}`];
   }
   if (event.what === "orphans") {
-    const kept = event.held ? "until you empty it, since that is unusually much" : "for a week";
+    const kept = event.held ? "until you empty it, because the amount is unusually large" : "for a week";
     return ["warn", `Garbage collection found ${plural(event.files, "orphan")}`,
       `${bytes(event.bytes)} of data that belongs to no file. The trash keeps it ${kept}: mend trash list /lost+found`];
   }
   if (event.what === "emptied")
-    return ["bad", nameOfNode(event.node), "It started with an empty store, and is rebuilt from the other copies"];
+    return ["bad", nameOfNode(event.node), "It started with an empty store, and is being rebuilt from the other copies"];
   // A newer metaserver may tell of other kinds.
   if (event.blocks === undefined) return ["warn", event.what, "See mend events"];
   const blocks = event.blocks === 1 ? `Block ${event.first} was`
@@ -84,7 +84,7 @@ export const events = {
     const found = told.events.filter(fits);
     return [
       told.silent.length > 0 && el("p", { class: "card warn" },
-        `The events of dataserver ${told.silent.join(", ")} are missing here: there is no answer.`),
+        `The events of dataserver ${told.silent.join(", ")} are missing here, because it does not answer.`),
       told.metaserver_silent && el("p", { class: "card warn" },
         "The events of the trash and of garbage collection are missing here: no metaserver answers."),
       told.events.length > 0 && lastHour(told.events),
@@ -92,8 +92,8 @@ export const events = {
         oninput: (event) => { wanted = event.target.value; refresh(); } }))),
       found.length > 0
         ? eventList({ ...told, events: found }, status, 500)
-        : el("p", { class: "card" }, told.events.length > 0 ? "Nothing fits the filter."
-          : told.silent.length > 0 ? "The others have found no damage." : "No damage was ever found."),
+        : el("p", { class: "card" }, told.events.length > 0 ? "No events match the filter."
+          : told.silent.length > 0 ? "The other dataservers have found no damage." : "No damage was ever found."),
     ];
   },
 };

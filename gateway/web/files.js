@@ -10,7 +10,7 @@ import { trash, versionList, versionsOf } from "./undo.js";
 
 const PAGE = 1000;
 const BLOCKS_PER_PAGE = 64;
-const MODES = { flip: "flip a byte", zero: "fill with zeros", truncate: "cut short", delete: "delete", stale: "bring an old content back" };
+const MODES = { flip: "flip a byte", zero: "fill with zeros", truncate: "truncate", delete: "delete", stale: "bring back old contents" };
 
 const TABS = { "": "Contents", trash: "Trash", snapshots: "Snapshots" };
 
@@ -132,7 +132,7 @@ function usage(sums) {
   return el("p", { class: "usage", id: "usage" },
     el("span", {}, el("strong", {}, bytes(sums.bytes)), ` in ${plural(sums.files, "file")} and ${plural(sums.folders, "folder")}`),
     quota(sums.bytes, sums.quota_bytes, bytes(sums.quota_bytes)),
-    quota(sums.files + sums.folders, sums.quota_files, plural(sums.quota_files, "name")));
+    quota(sums.files + sums.folders, sums.quota_files, plural(sums.quota_files, "file or folder", "files and folders")));
 }
 
 async function folder(path, tab, { snapshot, isAdmin }, refresh) {
@@ -153,7 +153,7 @@ const COPY_STATES = { data: "good", hole: "good", bad: "bad", lost: "bad", missi
 
 function copyOf(path, block, copy, index, hasLab, refresh) {
   const level = COPY_STATES[copy.state] ?? "warn";
-  const text = `${nameOfNode(copy.node)}${copy.state === "data" ? "" : `: ${copy.state}`}`;
+  const text = `${nameOfNode(copy.node)}${copy.state === "data" ? "" : `: ${copy.state === "away" ? "offline" : copy.state}`}`;
   if (!hasLab || level !== "good") return el("span", { class: `copy ${level}`, title: copy.digest ?? null }, text);
   return el("button", { type: "button", class: `copy ${level}`, title: "Damage this copy", onclick: async () => {
     const mode = document.getElementById("damage").value;
@@ -199,7 +199,7 @@ async function file(path, status, refresh) {
         copies.map((copy, index) => copyOf(path, block, copy, index, status.lab, refresh))))),
       told.count > BLOCKS_PER_PAGE && el("p", { class: "actions" }, go("Back", firstBlock - BLOCKS_PER_PAGE), `Blocks ${count(firstBlock)} to ${count(last - 1)}`,
         go("Next", firstBlock + BLOCKS_PER_PAGE)),
-      el("p", { class: "more" }, "Each copy was read and compared with its SHA-256 just now, where it lies."),
+      el("p", { class: "more" }, "Each copy was just read and verified against its SHA-256 checksum on its dataserver."),
     ],
   ];
 }

@@ -33,7 +33,7 @@ const section = (title, rows, nameOf, leftOut = 0) => [
     el("thead", {}, el("tr", {}, [title, ...HEADS].map((head) => el("th", { scope: "col" }, head)))),
     el("tbody", {}, rows.map((row) => el("tr", { class: row.state === "silent" ? "bad" : row.waiting > 0 ? "warn" : null },
       el("th", { scope: "row" }, nameOf(row)), figures(row))))),
-  leftOut > 0 && el("p", { class: "more" }, `${count(leftOut)} more have less to do.`),
+  leftOut > 0 && el("p", { class: "more" }, `${count(leftOut)} more with a lower load are not shown.`),
 ];
 
 export const load = {

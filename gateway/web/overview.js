@@ -64,9 +64,9 @@ function trash({ trash: told = {}, time_ns: now }) {
   const link = { href: "#files/?trash" };
   if (!told.entries)
     return fact(link, "Trash", "Empty", told.root_seconds > 0 ? `keeps files for ${duration(told.root_seconds)}`
-      : "the root folder has none set");
+      : "off for the root folder");
   return fact(link, "Trash", bytes(told.bytes),
-    `${plural(told.entries, "name")}; covers the last ${duration(Math.max(1, (now - told.oldest_ns) / 1e9))}`);
+    `${plural(told.entries, "item")}; covers the last ${duration(Math.max(1, (now - told.oldest_ns) / 1e9))}`);
 }
 
 function clients({ sessions = [], slots }) {

@@ -36,7 +36,7 @@ const STATES = { up: "good", rebuilding: "busy", down: "bad" };
 function rebuild(slot) {
   const left = slot.blocks_left ?? 0;
   const all = left + (slot.blocks ?? 0);
-  return el("p", {}, el("progress", { value: all - left, max: Math.max(all, 1), "aria-label": "filled" }),
+  return el("p", {}, el("progress", { value: all - left, max: Math.max(all, 1), "aria-label": "Rebuild progress" }),
     `${plural(left, "block")} to go`, slot.blocks_per_second > 0 && `, ${count(slot.blocks_per_second)} a second`,
     slot.eta_s !== undefined && `, about ${duration(slot.eta_s)}`);
 }
@@ -58,10 +58,10 @@ function server(slot, refresh) {
       ["Blocks", count(slot.blocks)],
       ["Repaired", plural(slot.blocks_mended ?? 0, "block")],
       slot.blocks_not_mended > 0 && ["Not repaired", plural(slot.blocks_not_mended, "block")],
-      slot.writes_blocked > 0 && ["Waits", `${plural(slot.writes_blocked, "write")} for dataserver ${slot.blocked_on}`],
-      [slot.state === "down" ? "Away for" : "Runs for", duration(slot.state === "down" ? slot.since_ms / 1000
+      slot.writes_blocked > 0 && ["Waiting", `${plural(slot.writes_blocked, "write")} for dataserver ${slot.blocked_on}`],
+      [slot.state === "down" ? "Offline for" : "Uptime", duration(slot.state === "down" ? slot.since_ms / 1000
         : slot.uptime_seconds ?? slot.since_ms / 1000)],
-      slot.trouble && !isOut(slot) && ["Trouble", slot.trouble],
+      slot.trouble && !isOut(slot) && ["Problem", slot.trouble],
     ]),
     el("p", { class: "actions" },
       slot.state === "down" ? isOut(slot) && take(slot, true, refresh)
@@ -87,7 +87,7 @@ export const servers = {
       byHost(status.slots ?? []).map(({ rack, host, slots }) => el("section", {},
         el("h2", { class: "name" }, `${rack ? `Rack ${rack}, host` : "Host"} ${host}`),
         el("div", { class: "cards" }, slots.map((slot) => server(slot, refresh))))),
-      el("p", { "data-writes": true }, checkpointButton(refresh), " copies the metadata as it is now."),
+      el("p", { "data-writes": true }, checkpointButton(refresh), " saves a copy of the current metadata."),
     ];
   },
 };
@@ -141,13 +141,13 @@ export const clients = {
   },
 };
 
-export const roleOf = (one, group) => isSilent(one) ? "is offline" : one.is_replaced ? "has another directory"
+export const roleOf = (one, group) => isSilent(one) ? "is offline" : one.is_replaced ? "has a different directory"
   : one.address === group.leader ? "leads" : one.votes ? "follows" : "catches up";
 
 function member(one, group) {
   const role = roleOf(one, group);
   const behind = one.has === undefined ? null : Math.max(0, group.committed - one.has);
-  const state = isSilent(one) ? one.silent_ms === undefined ? "was never heard" : `silent for ${duration(one.silent_ms / 1000)}`
+  const state = isSilent(one) ? one.silent_ms === undefined ? "has never answered" : `no answer for ${duration(one.silent_ms / 1000)}`
     : behind === null || behind < 100 ? "has all changes" : `lacks ${plural(behind, "change")}`;
   return [one.address, role, one.is_self || role === "leads" ? "answers" : state];
 }
@@ -164,7 +164,7 @@ export const metadata = {
         ["Changes", count(status.index)],
         ["On disk", status.index === status.durable_index ? "all of them" : `up to ${count(status.durable_index)}`],
         ["Files and folders", count(status.inodes)],
-        ["Takes changes", status.read_only ? `no: ${status.read_only}` : "yes"],
+        ["Accepts changes", status.read_only ? `no: ${status.read_only}` : "yes"],
         ["Sizes to recover", `${count(status.sizes_pending)}, of files whose writer died`],
         ["Deletions pending", count(status.cuts_pending)],
       ]),
@@ -190,8 +190,8 @@ export const clocks = {
         own.ntp_sync_status === 1 && ["Offset", `${own.time_drift_ms.toFixed(2)} ms`],
         ["Logical clock", count(own.logical_clock)],
       ]),
-      el("p", { class: "more" }, "Wall clocks order nothing here. The logical clock does: it counts the changes in the " +
-        "metaserver's log. A difference of more than 50 ms is worth setting right, since programs compare times of files."),
+      el("p", { class: "more" }, "mendfs orders changes by its logical clock, which counts the entries of the " +
+        "metaserver's log. Still, correct a difference of more than 50 ms, because programs compare the timestamps of files."),
     ];
   },
 };

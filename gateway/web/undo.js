@@ -22,8 +22,8 @@ async function restore(path, isAll) {
   const told = await post(`${addressOf(path, "/api/trash")}${isAll ? "?all=1" : ""}`);
   return [
     `Restored ${amount(told)}.`,
-    told.beside_count > 0 && `${plural(told.beside_count, "name was", "names were")} taken: see ${told.beside[0].name}.`,
-    told.left > 0 && `The trash has ${plural(told.left, "older name")} there still.`,
+    told.beside_count > 0 && `${plural(told.beside_count, "item was", "items were")} renamed because the name was in use: see ${told.beside[0].name}.`,
+    told.left > 0 && `The trash still has ${plural(told.left, "item")} from earlier deletions.`,
   ].filter(Boolean).join(" ");
 }
 
@@ -72,19 +72,19 @@ export async function trash(path, sums, paging, refresh) {
   const groups = byName(path, entries);
   const empty = async () => {
     if (!confirm("Permanently purge the deleted files of this folder? That cannot be undone.")) return "The trash stays as it is.";
-    return `Dropped ${amount(await (await remove(addressOf(path, "/api/trash"))).json())} from the trash.`;
+    return `Purged ${amount(await (await remove(addressOf(path, "/api/trash"))).json())} from the trash.`;
   };
   return [
     entries.length > 0 && el("p", { class: "actions", "data-writes": true },
       action("Restore all", () => restore(path, true), refresh, { class: "main" }), action("Empty the trash", empty, refresh),
-      el("span", { class: "more" }, "A restore replaces nothing.")),
+      el("span", { class: "more" }, "A restore never overwrites an existing file.")),
     incompleteUntil > 0 && incompleteUntil + (sums?.trash_seconds ?? Infinity) > Date.now() / 1000 &&
-      el("p", { class: "card warn" }, `Space was short: what was deleted until ${time(incompleteUntil)} may be gone.`),
-    hasMore && el("p", { class: "card" }, `Only ${count(entries.length)} names are counted here, and there may be more. `, paging.more),
+      el("p", { class: "card warn" }, `Space was short: files that were deleted before ${time(incompleteUntil)} may have been purged early.`),
+    hasMore && el("p", { class: "card" }, `Only ${count(entries.length)} items are counted here, and there may be more. `, paging.more),
     groups.length > 0 ? listing(["Name", "Size", "When", "By", "Kept until", ""], groups.map((group) => trashRow(path, group, refresh)))
       : !hasMore && el("p", { class: "card" }, sums?.trash_seconds === 0
-        ? ["No trash is set here, so what is deleted is gone. An administrator sets one with ", el("code", {}, "mend set --trash 24h"), "."]
-        : ["The trash has no file of this folder.", sums && ` What is deleted here is kept for ${duration(sums.trash_seconds)}.`]),
+        ? ["The trash is off here, so deleted files cannot be restored. An administrator turns it on with ", el("code", {}, "mend set --trash 24h"), "."]
+        : ["The trash has no files from this folder.", sums && ` Deleted files are kept for ${duration(sums.trash_seconds)}.`]),
   ];
 }
 

@@ -83,7 +83,11 @@ std::string relation_text(const char* relation, const std::set<CLI::Option*>& ot
 std::string explanation_of(const CLI::Option& option) {
   std::string text = option.get_description();
   if (!option.get_default_str().empty()) text += fmt::format(" (default: {})", option.get_default_str());
-  return text + relation_text("Requires", option.get_needs()) + relation_text("Not with", option.get_excludes());
+  // An option that excludes many others lists them once, instead of being named by each of them.
+  std::set<CLI::Option*> excluded = option.get_excludes();
+  std::erase_if(excluded,
+                [&](const CLI::Option* other) { return other->get_excludes().size() > option.get_excludes().size(); });
+  return text + relation_text("Requires", option.get_needs()) + relation_text("Not with", excluded);
 }
 
 std::string usage_of(const CLI::App& app, const std::string& name, bool has_commands) {

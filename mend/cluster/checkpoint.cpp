@@ -12,6 +12,7 @@
 #include "cli/quantities.h"
 #include "mend/base/answer.h"
 #include "mend/base/commands.h"
+#include "mend/cluster/backup_list.h"
 #include "mend/cluster/new_start.h"
 #include "mend/cluster/rescue.h"
 
@@ -128,6 +129,7 @@ Task<Result<void>> rescue(Servers* servers, RestoreOptions options) {
 
 Task<Outcome> restore_as_asked(Servers* servers, RestoreOptions options) {
   if (options.dataservers.empty()) co_return co_await restore(servers, options.name);
+  if (options.copy == "list") co_return co_await list_metadata_backups(servers, options.dataservers);
   const Result<void> done = co_await rescue(servers, std::move(options));
   if (!done.ok()) co_return complain(done.error());
   co_return Outcome{};
@@ -170,7 +172,8 @@ void add_checkpoint(CLI::App& app, Choice& choice) {
       ->needs(from)
       ->check(refusal_of_date);
   back.add_option("--copy", options->copy,
-                  "Use this automatic metadata backup instead of the newest. --copy list shows all of them")
+                  "Use this automatic metadata backup instead of the newest. --copy list only lists the backups, and "
+                  "restores nothing")
       ->type_name("NAME")
       ->needs(from);
   back.callback([options, &choice] {

@@ -52,8 +52,8 @@ std::string loss_of_accepting(const answers::HeldRestore& held, bool is_group) {
   for (const answers::SavedCheckpoint& saved : held.saved) lines += loss_of_saved(saved);
   if (held.saved.empty())
     lines +=
-        "That cannot be listed, because the leader has no checkpoint from before the restore. This is normal after a "
-        "restore from the dataservers or on a new disk.\n";
+        "That cannot be listed, because the leader has no checkpoint from before the restore. This is normal after "
+        "mend meta recover, and after a restore from the dataservers or on a new disk.\n";
   if (held.saved.empty() && is_group)
     lines +=
         "If the restore has printed the name of one, another metaserver has it. To see the list, let that one lead: "
@@ -81,7 +81,7 @@ Task<Outcome> accept_restore(Servers* servers, AcceptOptions options) {
     co_return Outcome{kExitNotWell, "nothing was changed: --yes accepts\n", ""};
   const Result<rpc::Value> accepted = co_await servers->change("checkpoint.accept", {});
   if (!accepted.ok()) co_return complain(accepted.error());
-  co_return Outcome{kExitDone, "the restore is accepted, and the space that was held to undo it is freed\n", ""};
+  co_return Outcome{kExitDone, "the restore is accepted, and the space that its undo window held is freed\n", ""};
 }
 
 }  // namespace

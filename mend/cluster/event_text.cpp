@@ -42,27 +42,28 @@ std::string describe_event(const answers::TrashEvent& event) {
     return fmt::format("{} garbage collection {}\n", time_of(event.found_ns),
                        orphans_text(event.files, event.bytes, event.held.value_or(false)));
   const std::string why =
-      event.server ? fmt::format("dataserver {} needed the space", *event.server) : "it had too many entries";
-  return fmt::format("{} the trash expired {} early ({}): {}\n", time_of(event.found_ns),
-                     count_of(event.files, "file", "files"), bytes_text(event.bytes), why);
+      event.server ? fmt::format("dataserver {} needed the space", *event.server) : "the trash had too many items";
+  return fmt::format("{} {} purged from the trash early ({}): {}\n", time_of(event.found_ns),
+                     count_of(event.files, "file was", "files were"), bytes_text(event.bytes), why);
 }
 
 std::string describe_event(const answers::MountEvent& event) {
   std::string what = "was " + event.what;
-  if (event.what == answers::MountEvent::kRestarted) what += ", as its worker had died: its log says more";
+  if (event.what == answers::MountEvent::kRestarted)
+    what += " because its worker process had died: see the mount's log";
   if (event.what == answers::MountEvent::kVanished)
-    what = "ended without an unmount, or its host is asleep or unreachable";
+    what = "exited without an unmount, or its machine is asleep or unreachable";
   return fmt::format("{} the mount {} {}\n", time_of(event.found_ns), event.mount, what);
 }
 
 std::string describe_event(const TokenEvent& event) {
-  return fmt::format("{} {} at {} fetched the key from dataserver {}, with the token {}\n", time_of(event.found_ns),
-                     event.host, event.peer, event.server, event.token);
+  return fmt::format("{} {} at {} fetched the cluster key from dataserver {}, with the token {}\n",
+                     time_of(event.found_ns), event.host, event.peer, event.server, event.token);
 }
 
 std::string describe_event(const NamedDamage& event) {
   if (event.what == "emptied")
-    return fmt::format("{} dataserver {} started with an empty store, and is rebuilt from the other copies\n",
+    return fmt::format("{} dataserver {} started with an empty store, and is being rebuilt from the other copies\n",
                        time_of(event.found_ns), event.server);
   const std::string file = file_of_event(event);
   const std::uint64_t count = event.place.blocks;
@@ -102,7 +103,7 @@ std::string EventLines::text() const {
 std::string orphans_text(std::uint64_t files, std::uint64_t bytes, bool is_held) {
   return fmt::format("found {} ({}), data that belongs to no file. The trash keeps it {}: mend trash list /lost+found",
                      count_of(files, "orphan", "orphans"), bytes_text(bytes),
-                     is_held ? "until you empty it, since that is unusually much" : "for a week");
+                     is_held ? "until you empty it, because the amount is unusually large" : "for a week");
 }
 
 }  // namespace mendfs::mend

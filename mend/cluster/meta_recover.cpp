@@ -43,9 +43,11 @@ Task<Outcome> recover(Servers* servers, RecoverOptions options) {
   co_return Outcome{
       kExitDone,
       fmt::format(
-          "{} is the only metaserver now. On each other host that mend has set up, type: mend join TOKEN DISKS\n"
-          "Else move the directory of each other one away, start it with --join, and type: mend meta add "
-          "HOST:PORT\n",
+          "{} is the only metaserver now. On each other host of an installed cluster, type: mend join TOKEN DISKS\n"
+          "For a metaserver that was started by hand, move its directory away, start it with --join, and type: mend "
+          "meta add HOST:PORT\n"
+          "Deleting older files frees no space for now. When you have checked the files, type: mend checkpoint "
+          "accept\n",
           address),
       ""};
 }

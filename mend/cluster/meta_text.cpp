@@ -18,13 +18,16 @@ bool is_unheard(const answers::GroupMember& member, const answers::GroupStatus& 
   return status.role == "follower" && !leader.empty() && member.address != leader && !member.is_self;
 }
 
-std::string state_of_member(const answers::GroupMember& member, std::uint64_t last, bool is_leader) {
-  if (is_leader) return "leads";
+std::string state_of_member(const answers::GroupMember& member, const answers::GroupStatus& status) {
+  if (member.address == status.leader) return "leads";
+  // Only a leader can add a member.
+  if (member.is_replaced && status.leader.empty()) return "has another directory than before, and cannot vote";
   if (member.is_replaced) return "has another directory than before: add it again with \"mend meta add\"";
   if (!member_answers(member)) {
     if (!member.silent_ms) return "does not answer";
     return fmt::format("has not answered for {} s", *member.silent_ms / 1000);
   }
+  const std::uint64_t last = status.last;
   const std::uint64_t has = member.has.value_or(last);
   const std::string behind = has < last ? fmt::format(", {} behind", count_of(last - has, "change", "changes")) : "";
   return (member.votes ? "follows" : "catches up, and does not vote yet") + behind;
@@ -40,12 +43,14 @@ std::string state_beside_dataservers(const answers::GroupMember& member) {
 /// What follows from it that some members are away.
 std::string consequence(const std::vector<answers::GroupMember>& members) {
   const auto votes = [](const answers::GroupMember& member) { return member.votes; };
-  const auto is_there = [&](const answers::GroupMember& member) { return votes(member) && member_answers(member); };
+  const auto is_there = [&](const answers::GroupMember& member) {
+    return votes(member) && member_answers(member) && !member.is_replaced;
+  };
   const auto left = std::count_if(members.begin(), members.end(), is_there);
   const auto needed = std::count_if(members.begin(), members.end(), votes) / 2 + 1;
   if (left < needed) return fmt::format("until {} of them are running, the filesystem is unavailable", needed);
-  if (left == needed) return "the others go on without it, but not without another one";
-  return fmt::format("the others go on without it, and without {} more", left - needed);
+  if (left == needed) return "if one more metaserver fails, the filesystem is unavailable";
+  return fmt::format("the filesystem stays available even if {} more should fail", left - needed);
 }
 
 }  // namespace
@@ -62,7 +67,9 @@ std::string describe_followers(const answers::GroupStatus& status) {
     const std::string& address = member.address;
     if (address == status.leader || is_unheard(member, status)) continue;
     lines += fmt::format("metaserver   {:<21} {}\n", address, state_beside_dataservers(member));
-    if (member.is_replaced)
+    if (member.is_replaced && status.leader.empty())
+      lines += "             it cannot vote, so it does not count towards a majority\n";
+    else if (member.is_replaced)
       lines += fmt::format("             add it again: mend meta add {}\n", address);
     else if (!member_answers(member))
       lines += fmt::format("             start it again: {}\n", consequence(members));
@@ -76,9 +83,9 @@ std::string describe_group(const answers::GroupStatus& status) {
                                     : fmt::format("{} leads, term {}\n", leader, status.term);
   for (const answers::GroupMember& member : status.members) {
     const std::string& address = member.address;
-    page += fmt::format("  {}: {}\n", address,
-                        is_unheard(member, status) ? "only the leader knows its state"
-                                                   : state_of_member(member, status.last, address == leader));
+    page +=
+        fmt::format("  {}: {}\n", address,
+                    is_unheard(member, status) ? "only the leader knows its state" : state_of_member(member, status));
   }
   return page;
 }

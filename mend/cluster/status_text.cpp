@@ -42,7 +42,7 @@ bool is_full(const answers::Dataserver& slot) {
 }
 
 std::string rebuild_of(const answers::Dataserver& slot) {
-  if (slot.no_source) return "cannot rebuild: no other server has its blocks either (mend declare-lost gives them up)";
+  if (slot.no_source) return "cannot rebuild: no other server has its blocks either (see mend declare-lost)";
   std::string said = "rebuilding";
   // Until they are counted, there is nothing to say.
   if (const std::uint64_t left = slot.blocks_left) said += fmt::format(", {} blocks left", grouped(left));
@@ -89,7 +89,8 @@ std::string describe_verdict(const answers::Verdict& verdict) {
   for (std::size_t i = 0; i < std::min(findings.size(), kFindingsShownMax); ++i)
     lines += fmt::format("{}\n  {}\n", findings[i].title, findings[i].advice);
   if (findings.size() > kFindingsShownMax)
-    lines += fmt::format("And {} more\n  `mend status --json` has all.\n", findings.size() - kFindingsShownMax);
+    lines += fmt::format("And {} more\n  `mend status --json` lists all warnings and notes.\n",
+                         findings.size() - kFindingsShownMax);
   return lines + "\n";
 }
 
@@ -105,9 +106,9 @@ std::string describe_trash_reach(const answers::TrashStatus& trash, std::uint64_
   };
   std::string line = count == 0 ? "trash        empty"
                                 : fmt::format("trash        {}, {}, covers the last {}",
-                                              count_of(count, "name", "names"), bytes_text(trash.bytes), ago(oldest));
+                                              count_of(count, "item", "items"), bytes_text(trash.bytes), ago(oldest));
   if (gaps != 0 && ((count > 0 && gaps >= oldest) || gaps + retention > now))
-    line += "; space was short, so it is complete only for " + ago(gaps);
+    line += "; files were purged early, so it is complete only for the last " + ago(gaps);
   return line + "\n";
 }
 
@@ -155,7 +156,7 @@ std::string rest_of_drain(const answers::ClusterStatus& status, const answers::D
     return fmt::format("it waits for the missing copies of {} on other dataservers",
                        count_of(count, "placement group", "placement groups"));
   if (slot.is_down()) return "it waits for the metaserver to remove it";
-  return "it leaves once it has handed over and freed its old copies (if this lasts, see its log)";
+  return "it leaves once it has handed over and freed its old copies (if this takes long, see its log)";
 }
 
 }  // namespace
@@ -188,10 +189,11 @@ std::string describe_leaving(const answers::ClusterStatus& status, const answers
   std::string said = fmt::format("dataserver {} is draining: {}", slot.slot, rest_of_drain(status, slot));
   if (left > 0) said += fmt::format(", {} blocks being copied", grouped(left));
   if (left > 0 && rate > 0)
-    said += fmt::format(", {}/s, {} for these", grouped(rate),
+    said += fmt::format(", {}/s, {} left for these blocks", grouped(rate),
                         duration(static_cast<double>(left) / static_cast<double>(rate)));
   if (const std::uint64_t missing = status.drain_space_missing; missing > 0)
-    said += fmt::format("; the others lack {} MiB for that: delete files, or add a dataserver", grouped(missing >> 20));
+    said += fmt::format("; the other dataservers need {} MiB more free space: delete files, or add a disk",
+                        grouped(missing >> 20));
   return said + "\n";
 }
 
@@ -207,7 +209,7 @@ std::string describe(const std::string& metaserver, const answers::StatusReport&
     if (slot.leaving) lines += describe_leaving(status, slot);
   const auto lists = status.placement_groups();
   if (const std::size_t count = count_short(lists))
-    lines += fmt::format("copies: {} of {} placement groups have fewer than they should\n", count, lists.size());
+    lines += fmt::format("copies: {} of {} placement groups have too few copies\n", count, lists.size());
   if (!status.lost_ranges.empty())
     lines += fmt::format("declared lost earlier: the placement groups {}\n", fmt::join(status.lost_ranges, ", "));
   if (status.rescue) lines += describe_rescue(*status.rescue);

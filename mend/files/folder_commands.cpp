@@ -53,8 +53,9 @@ Task<Outcome> restore_from_trash(FolderCommand command, TrashRestoreOptions opti
 Task<Outcome> empty_trash(FolderCommand command, folder_op::EmptyTrash empty) {
   const Result<FolderReply> reply = co_await command.ask(empty);
   if (!reply.ok()) co_return complain(reply.error());
-  std::string lines = fmt::format("{}: dropped {}\n", as_one_line(command.target.path), amount_text(reply->amount));
-  if (reply->left > 0) lines += fmt::format("The trash keeps {} of others.\n", count_of(reply->left, "name", "names"));
+  std::string lines = fmt::format("{}: purged {}\n", as_one_line(command.target.path), amount_text(reply->amount));
+  if (reply->left > 0)
+    lines += fmt::format("The trash still has {} of other users.\n", count_of(reply->left, "item", "items"));
   co_return command.done(EmptiedJson{*reply}, std::move(lines));
 }
 

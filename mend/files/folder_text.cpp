@@ -39,7 +39,7 @@ std::string gaps_text(const FolderReply& reply) {
   // An older gap has expired by now anyway.
   const std::int64_t now = std::time(nullptr) * kNanosecondsInSecond;
   if (reply.incomplete_until == 0 || reply.incomplete_until < now - reply.trash) return "";
-  return fmt::format("Space was short: files that were deleted until {} may have left the trash early.\n",
+  return fmt::format("Space was short: files that were deleted before {} may have been purged early.\n",
                      moment_text(reply.incomplete_until));
 }
 
@@ -147,7 +147,7 @@ std::string describe_restore(const std::string& path, const FolderReply& reply, 
     lines += fmt::format("And {} more, each with .restored in its name.\n", reply.beside_count - reply.beside.size());
   if (reply.left > 0)
     lines += fmt::format(
-        "{} in the trash, from earlier deletions. {} {}\n", count_of(reply.left, "name stays", "names stay"),
+        "{} in the trash, from earlier deletions. {} {}\n", count_of(reply.left, "item stays", "items stay"),
         was_all ? "To see what they are: mend trash list" : "To get all back: mend trash restore --all",
         as_one_line(path) + (to && !was_all ? " --to " + as_one_line(*to) : ""));
   return lines + gaps_text(reply);

@@ -5,6 +5,7 @@
 #include <bit>
 #include <charconv>
 #include <memory>
+#include <tuple>
 #include <utility>
 
 #include "answers/cluster_status.h"
@@ -85,16 +86,22 @@ CLI::Option* add_setting(CLI::App& app, const std::string& name, std::optional<T
       ->check(CLI::Validator(check, ""));
 }
 
+/// A user without the cluster key can ask only through a mount.
+Target target_of(const SetOptions& options) {
+  Target target;
+  target.is_in_mount = !options.path_in_mount.empty();
+  target.path = target.is_in_mount ? options.path_in_mount : options.path;
+  return target;
+}
+
 /// Nothing: they were only asked about, and the metaserver cannot tell them yet.
 Task<Result<std::optional<protocol::FolderReply>>> set_quota_and_trash(Servers* servers, SetOptions options) {
   const protocol::FolderSettings& wanted = options.settings;
   const bool is_change = wanted.quota_bytes || wanted.quota_files || wanted.trash;
   protocol::FolderOperation operation = folder_op::Measure();
   if (is_change) operation = folder_op::Set{wanted};
-  Target target;
-  target.is_in_mount = is_change && !options.path_in_mount.empty();
-  target.path = target.is_in_mount ? options.path_in_mount : options.path;
-  Result<protocol::FolderReply> reply = co_await ask_folder(servers, std::move(target), std::move(operation));
+  if (!is_change) options.path_in_mount.clear();
+  Result<protocol::FolderReply> reply = co_await ask_folder(servers, target_of(options), std::move(operation));
   if (reply.ok()) co_return std::optional(std::move(*reply));
   if (is_change || reply.code() == ErrorCode::Unavailable) co_return reply.error();
   co_return std::optional<protocol::FolderReply>();
@@ -117,27 +124,57 @@ Task<std::string> warn_of_crowded_trash(Servers* servers) {
       *trash.gives_way_to);
 }
 
+/// Returns a part of a sentence, or nothing if `used` fits. The difference is named because rounded sizes may look
+/// equal.
+std::string excess_over_quota(const protocol::FolderSettings& wanted, const protocol::Amount& used) {
+  if (const std::uint64_t quota = wanted.quota_bytes.value_or(0); quota != 0 && quota < used.bytes)
+    return fmt::format("{}, which is {} more than a quota of {}", bytes_text(used.bytes),
+                       bytes_text(used.bytes - quota), bytes_text(quota));
+  const std::uint64_t count = used.files + used.directories;
+  if (const std::uint64_t quota = wanted.quota_files.value_or(0); quota != 0 && quota < count)
+    return fmt::format("{} files and folders, which is more than a quota of {}", count, quota);
+  return "";
+}
+
 /// Refuses what the metaserver would, before anything is changed.
 Task<Result<void>> check_quota_and_trash(Servers* servers, SetOptions options) {
   const protocol::FolderSettings& wanted = options.settings;
   if (!wanted.quota_bytes && !wanted.quota_files && !wanted.trash) co_return Result<void>();
-  Target target;
-  target.path = options.path;
-  MENDFS_CO_TRY(const protocol::FolderReply now, co_await ask_folder(servers, std::move(target), folder_op::Measure()));
-  const auto is_below = [](std::uint64_t quota, std::uint64_t used) { return quota != 0 && quota < used; };
-  if (is_below(wanted.quota_bytes.value_or(0), now.amount.bytes) ||
-      is_below(wanted.quota_files.value_or(0), now.amount.files + now.amount.directories))
-    co_return Error{ErrorCode::Refused, fmt::format("{}: the folder has {} already, which is more than that quota",
-                                                    as_one_line(options.path), amount_text(now.amount))};
-  co_return Result<void>();
+  MENDFS_CO_TRY(const protocol::FolderReply now,
+                co_await ask_folder(servers, target_of(options), folder_op::Measure()));
+  const std::string excess = excess_over_quota(wanted, now.amount);
+  if (excess.empty()) co_return Result<void>();
+  co_return Error{ErrorCode::Refused, fmt::format("{} already holds {}: choose a larger quota, or delete files first",
+                                                  as_one_line(options.path), excess)};
+}
+
+/// Returns the lines about the migration of a folder whose copies or layout the command has set.
+std::string describe_migration(const answers::Redundancy& before, const answers::Redundancy& now) {
+  if (now.following == 0) return "";
+  const auto layout_of = [](const answers::Redundancy& one) {
+    return std::tuple(one.copies, one.write_min, one.block_size, one.stripe_size);
+  };
+  // The same values are set again to migrate files that were moved in with more copies.
+  if (layout_of(before) == layout_of(now))
+    return "The folder already had these settings. Only files that are stored differently, if any, are rewritten.\n";
+  return "Existing files are migrated in the background. Clones share no blocks afterwards, so each takes its full "
+         "size.\n"
+         "Without options, this command shows the progress.\n";
 }
 
 Task<Outcome> set_redundancy(Servers* servers, SetOptions options) {
   const cli::Redundancy& wanted = options.wanted;
   const bool migrates = wanted.copies || wanted.write_min || wanted.block_size || options.stripe_size;
-  if (migrates || options.audit) {
+  const bool sets_storage = migrates || options.audit;
+  if (sets_storage || options.settings.quota_bytes || options.settings.quota_files) {
     const Result<void> fits = co_await check_quota_and_trash(servers, options);
     if (!fits.ok()) co_return complain(fits.error());
+  }
+  Result<answers::Redundancy> before = answers::Redundancy();
+  if (sets_storage) {
+    std::vector<rpc::Value> question{options.path, 0, 0, 0};
+    before = rpc::from_answer<answers::Redundancy>(co_await servers->change("ns.set_redundancy", std::move(question)));
+    if (!before.ok()) co_return complain(about(options.path, before.error()));
   }
   std::vector<rpc::Value> parameters{options.path, wanted.copies.value_or(0), wanted.write_min.value_or(0),
                                      wanted.block_size.value_or(0)};
@@ -151,8 +188,8 @@ Task<Outcome> set_redundancy(Servers* servers, SetOptions options) {
         {ErrorCode::NotSupported, "the stripe and the audit can be set only after `mend upgrade finish`"});
   const Result<std::optional<protocol::FolderReply>> limits = co_await set_quota_and_trash(servers, options);
   if (!limits.ok())
-    co_return complain({limits.code(), limits.error().message +
-                                           (migrates || options.audit ? "; only how files are kept was set" : "")});
+    co_return complain(
+        {limits.code(), limits.error().message + (sets_storage ? "; only how files are kept was set" : "")});
   const std::optional<protocol::FolderReply>& folder = *limits;
   std::string trash_warning;
   if (folder && folder->trash != 0) trash_warning = co_await warn_of_crowded_trash(servers);
@@ -170,12 +207,10 @@ Task<Outcome> set_redundancy(Servers* servers, SetOptions options) {
   if (!trash_warning.empty()) lines += "warning: " + trash_warning + "\n";
   if (options.settings.quota_bytes == 0U) lines += "quota: off for bytes\n";
   if (options.settings.quota_files == 0U) lines += "quota: off for files and folders\n";
-  const std::uint64_t following = kept->following;
+  // A new audit setting is passed on to subfolders as a migration is, but rewrites no file.
+  const std::uint64_t following = sets_storage ? before->following : kept->following;
   if (migrates)
-    lines +=
-        "Existing files are migrated in the background. Clones share no blocks afterwards, so each takes its full "
-        "size.\n"
-        "Without options, this command shows the progress.\n";
+    lines += describe_migration(*before, *kept);
   else if (following > 0)
     lines += fmt::format("still migrating: {}\n", count_of(following, "folder", "folders"));
   for (const answers::UnmigratedFile& file : kept->waiting)

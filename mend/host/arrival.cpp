@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <filesystem>
-#include <set>
 #include <utility>
 
 #include "cli/known_metaservers.h"
@@ -39,13 +38,16 @@ bool lacks_dataservers(const Result<ClusterView>& view) {
   return view.ok() && !std::ranges::all_of(view->dataservers, &ClusterView::Dataserver::answers);
 }
 
-/// It gives up early while dataservers are missing: somebody has to bring these back first.
+/// It gives up early while dataservers or most metaserver directories are missing, because somebody has to act first.
 Task<Result<ClusterView>> until_served(Servers* servers, std::vector<Address> own) {
   const Time begun = servers->loop().now();
   for (;;) {
     Result<ClusterView> view = co_await look_at_cluster_or_ask(servers, own);
-    const Time deadline = begun + (lacks_dataservers(view) ? 2 * kNoticeMax : kAbsenceMax);
-    if ((view.ok() && view->is_served()) || servers->loop().now() >= deadline) co_return view;
+    if (view.ok() && view->is_served()) co_return view;
+    // No host is left out, because this host's metaserver may be the one that has the metadata.
+    if (view.ok()) co_await ask_other_metaservers(servers, &*view, std::string());
+    const bool needs_help = lacks_dataservers(view) || (view.ok() && needs_recovery(*view));
+    if (servers->loop().now() >= begun + (needs_help ? 2 * kNoticeMax : kAbsenceMax)) co_return view;
     co_await sleep_for(servers->loop(), kLookAgainAfter);
   }
 }
@@ -117,23 +119,9 @@ Task<Result<ClusterView>> add_this_host(Servers* servers, std::vector<HostDisk> 
 }
 
 std::string describe_wait(const ClusterView& view, const std::vector<HostDisk>& disks) {
-  std::set<std::string> hosts;
-  for (const ClusterView::Dataserver& server : view.dataservers)
-    if (!server.answers) hosts.insert(server.address.host);
   std::vector<std::string> folders;
   for (const HostDisk& disk : disks) folders.push_back(shell_word(disk.folder));
-  const std::string advice =
-      hosts.empty()
-          ? fmt::format(
-                "mend status says why. If none has its directory, and no restore is under way: mend init --restore {}",
-                fmt::join(folders, " "))
-          : fmt::format(
-                "Dataservers of {} do not answer. Type there, with a blank disk for each that is lost: mend join TOKEN "
-                "DISK...",
-                fmt::join(hosts, ", "));
-  return fmt::format(
-      "The servers of this host run, but no metaserver serves yet.\n{}\nWhen one serves, type here: mend host add\n",
-      advice);
+  return describe_wait(view, fmt::format("{}", fmt::join(folders, " ")));
 }
 
 }  // namespace mendfs::mend

@@ -229,8 +229,7 @@ Task<Result<ClusterView>> look_at_cluster(Servers* servers) {
     MENDFS_CO_TRY(Address address, parse_address(slot.address));
     view.dataservers.push_back({slot.slot, std::move(address), slot.host, slot.leaving, !slot.is_down()});
   }
-  for (const answers::PlacementGroup& placed : status.placement_groups())
-    view.lacks_copies |= placed.complete.size() < placed.copies;
+  view.lacks_copies = are_copies_missing(status);
   MENDFS_CO_TRY(const auto group, rpc::printable_answer<answers::GroupStatus>(co_await servers->ask("meta.status")));
   if (group.role != "leader") co_return Error(ErrorCode::Unavailable, "no metaserver leads just now");
   MENDFS_CO_TRY_VOID(read_group(view, group));
@@ -341,7 +340,11 @@ std::string describe_steps(const std::vector<Step>& steps) {
 
 Task<ClusterView> confirm_silence(Servers* servers, ClusterView view) {
   const Time deadline = servers->loop().now() + kNoticeMax;
-  while (!view.silent_servers().empty() && servers->loop().now() < deadline) {
+  // The copies of a new, empty cluster are complete within moments. They matter only once it can lose a host.
+  const auto is_unsettled = [&view] {
+    return !view.silent_servers().empty() || (view.lacks_copies && view.members.size() >= kGroupSize);
+  };
+  while (is_unsettled() && servers->loop().now() < deadline) {
     co_await sleep_for(servers->loop(), kLookAgainAfter);
     Result<ClusterView> later = co_await look_at_cluster(servers);
     if (later.ok()) view = std::move(*later);

@@ -27,7 +27,7 @@ Task<void> ask_other_metaservers(Servers* servers, ClusterView* view, std::strin
 Task<Result<ClusterView>> carry_out(Servers* servers, StepPlanner plan);
 std::string describe_steps(const std::vector<Step>& steps);
 
-/// Looks again for a moment if a server in `view` is silent: a new leader may not have heard it yet.
+/// Looks again for a moment if a server in `view` is silent or lacks copies: the leader may not have heard it yet.
 Task<ClusterView> confirm_silence(Servers* servers, ClusterView view);
 
 }  // namespace mendfs::mend

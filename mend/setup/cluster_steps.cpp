@@ -161,6 +161,38 @@ std::string host_with_most(const ClusterView& view) {
   return "";
 }
 
+/// For a cluster whose only gap is work that finishes by itself.
+std::string describe_pending_copies(const ClusterView& view) {
+  if (!view.lacks_copies && !view.is_migrating) return "Any one host may be switched off.\n";
+  std::string lines = "Not protected yet:\n";
+  if (view.lacks_copies)
+    lines += "  Some copies are still being rebuilt or moved. Wait until mend status says \"All is well\".\n";
+  if (view.is_migrating)
+    lines += "  Older files are still being migrated. Wait until mend set / no longer says \"still migrating\".\n";
+  return lines + "Until then, keep all hosts running.\n";
+}
+
+/// Returns nothing if the metaservers that have the metadata can elect a leader by themselves.
+std::string advice_for_metaservers(const ClusterView& view, const std::string& disks) {
+  const auto survivor = std::ranges::find_if(view.members, &ClusterView::Metaserver::answers);
+  const auto count = static_cast<std::size_t>(std::ranges::count_if(view.members, &ClusterView::Metaserver::answers));
+  if (!view.restoring_host.empty() || 2 * count > view.members.size()) return "";
+  if (count == 0)
+    return fmt::format(
+        "mend status says why. If no metaserver has its directory, and no restore is under way: mend init --restore "
+        "{}\n",
+        disks);
+  const std::string recover = "mend meta recover " + to_string(survivor->address);
+  if (needs_recovery(view))
+    return fmt::format(
+        "Too many metaservers have lost their directories to elect a leader. Unless you can put these back, type: {}\n",
+        recover);
+  return fmt::format(
+      "No answer from {}. Start each metaserver that still has its directory. If most directories are lost for good, "
+      "type: {}\n",
+      to_string(view.unasked), recover);
+}
+
 }  // namespace
 
 ClusterView ClusterView::as_known_to(const StoreFacts& store) {
@@ -297,6 +329,48 @@ Result<std::vector<Step>> steps_to_remove(const ClusterView& view, const Leaving
   return steps;
 }
 
+bool are_copies_missing(const answers::ClusterStatus& status) {
+  std::map<std::uint32_t, std::string> host_of;
+  std::set<std::string> hosts;
+  for (const answers::Dataserver& server : status.slots) {
+    if (server.is_rebuilding() || (!server.is_down() && !server.leaving && !server.writable)) return true;
+    host_of[server.slot] = server.host;
+    if (!server.leaving) hosts.insert(server.host);
+  }
+  return std::ranges::any_of(status.placement_groups(), [&](const answers::PlacementGroup& group) {
+    std::set<std::string> spanned;
+    for (const std::uint32_t slot : group.complete) spanned.insert(host_of[slot]);
+    return group.complete.size() < group.copies || spanned.size() < std::min<std::size_t>(group.copies, hosts.size());
+  });
+}
+
+bool needs_recovery(const ClusterView& view) {
+  const auto count = static_cast<std::size_t>(std::ranges::count_if(view.members, &ClusterView::Metaserver::answers));
+  const auto may_vote = [&](const ClusterView::Metaserver& member) {
+    return member.answers || std::ranges::count(view.unasked, member.address) > 0;
+  };
+  return count > 0 && view.restoring_host.empty() &&
+         2 * static_cast<std::size_t>(std::ranges::count_if(view.members, may_vote)) <= view.members.size();
+}
+
+std::string describe_wait(const ClusterView& view, const std::string& disks) {
+  std::set<std::string> hosts;
+  for (const ClusterView::Dataserver& server : view.dataservers)
+    if (!server.answers) hosts.insert(server.address.host);
+  std::string advice;
+  if (!hosts.empty())
+    advice = fmt::format(
+        "Dataservers of {} do not answer. Type there, with a blank disk for each that is lost: mend join TOKEN "
+        "DISK...\n",
+        fmt::join(hosts, ", "));
+  // A host that is offline may still have the metadata, so a restore is not suggested until all hosts are back.
+  if (hosts.empty() || std::ranges::any_of(view.members, &ClusterView::Metaserver::answers))
+    advice += advice_for_metaservers(view, disks);
+  return fmt::format(
+      "The servers of this host run, but no metaserver serves yet.\n{}When one serves, type here: mend host add\n",
+      advice.empty() ? "mend status says why.\n" : advice);
+}
+
 std::string describe_protection(const ClusterView& view) {
   const std::size_t host_count = count_machines(view);
   std::vector<std::string> gaps;
@@ -307,22 +381,18 @@ std::string describe_protection(const ClusterView& view) {
   if (view.members.size() == 1)
     gaps.push_back(fmt::format("The only metaserver is on {}, and nothing works while that host is offline.",
                                view.members[0].address.host));
-  if (view.members.size() == 2) gaps.emplace_back("There are two metaservers, and nothing works while one is off.");
+  if (view.members.size() == 2) gaps.emplace_back("There are two metaservers, and nothing works while one is offline.");
   const auto learner = std::ranges::find(view.members, false, &ClusterView::Metaserver::votes);
   if (learner != view.members.end())
     gaps.push_back(fmt::format("The metaserver {} does not vote yet.", to_string(learner->address)));
   if (view.write_min >= view.copies || view.write_min >= host_count)
-    gaps.emplace_back(host_count == 1 ? "Writes wait while a disk is down." : "Writes wait while a host is off.");
+    gaps.emplace_back(host_count == 1 ? "Writes wait while a disk is down." : "Writes wait while a host is offline.");
   if (const std::string host = host_with_most(view); gaps.empty() && !host.empty())
     return fmt::format(
         "Not protected yet:\n  {} has more than half of the dataservers, and no metaserver can take over while it is "
-        "off.\nAdd disks to the other hosts.\n",
+        "offline.\nAdd disks to the other hosts.\n",
         host);
-  if (gaps.empty() && view.is_migrating)
-    return "Any one host may be switched off, once the older files are migrated: mend set / says how far that is.\n";
-  if (gaps.empty() && view.lacks_copies)
-    return "Any one host may be switched off, once all copies are made: mend status says how far that is.\n";
-  if (gaps.empty()) return "Any one host may be switched off.\n";
+  if (gaps.empty()) return describe_pending_copies(view);
   if (!view.has_trash) gaps.emplace_back("Deleted files are gone at once.");
   std::string advice = fmt::format("Type: mend set --copies {} --write-min {} /", kProtectedCopies, kProtectedWriteMin);
   if (learner != view.members.end()) advice = "Start it, and see: mend meta status";

@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "answers/cluster_status.h"
 #include "base/error.h"
 #include "env/network.h"
 #include "mend/setup/host_facts.h"
@@ -51,7 +52,7 @@ struct ClusterView {
   std::vector<Address> spares;         // that answer
   std::vector<Address> silent_spares;  // do not, although a dataserver of their host does
   std::vector<Address> outdated;       // no spares: their directories are from before a restore or a recovery
-  bool lacks_copies = false;           // of some blocks
+  bool lacks_copies = false;           // as are_copies_missing() says
   /// Empty if a leader has told all this. Otherwise only the servers are known, as a store has last heard of them.
   std::string why_not_served;
   std::string restoring_host;    // another one, whose metaserver restores from the dataservers
@@ -132,6 +133,16 @@ struct LeavingHost {
 Result<LeavingHost> find_host(const ClusterView& view, const std::string& name);
 /// Returns no step once the host has left. Refuses if the metaservers could not go on without it.
 Result<std::vector<Step>> steps_to_remove(const ClusterView& view, const LeavingHost& host);
+
+/// Returns true while a dataserver is rebuilding or starting, or a placement group lacks a complete copy on one of the
+/// hosts that it should span. Extra copies that were made on other hosts during an outage do not count.
+bool are_copies_missing(const answers::ClusterStatus& status);
+
+/// For a view that is not served, in which a metaserver answers if it may have the metadata. Returns true if so many
+/// metaservers have blank directories that the others can never elect a leader.
+bool needs_recovery(const ClusterView& view);
+/// Says what such a cluster waits for, and what to type on a host with these `disks`.
+std::string describe_wait(const ClusterView& view, const std::string& disks);
 
 /// Lines that say what is not protected yet, and what to do; or that any one host may be switched off.
 std::string describe_protection(const ClusterView& view);

@@ -201,7 +201,8 @@ Result<Health> HealthMethods::gather() {
     found.undone_copy = undone->id;
     found.is_undone_by_restore = undone->end.epoch < accepted.epoch;
   }
-  found.is_set_up_by_join = disk_names_.are_set_up_by_join();
+  // The dataservers' units are unknown until they have answered this leader, and a host without systemd has none.
+  found.is_set_up_by_join = is_installed_ || disk_names_.are_set_up_by_join();
   found.jobs = leading_.jobs.states();
   MENDFS_TRY(found.single_copy_folders, count_single_copy_folders(leading_.names));
   found.restore_keeps_hold = gate_.keeps_held_snapshot();

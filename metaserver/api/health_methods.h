@@ -26,7 +26,7 @@ namespace mendfs::metaserver {
 class HealthMethods {
  public:
   HealthMethods(Leading& leading, const RestoreGate& gate, const PlanOptions& plan, const HolderKeeper& holders,
-                SnapshotSpace& snapshots, const RescueCopier& rescue)
+                SnapshotSpace& snapshots, const RescueCopier& rescue, bool is_installed)
       : leading_(leading),
         gate_(gate),
         plan_(plan),
@@ -34,6 +34,7 @@ class HealthMethods {
         snapshots_(snapshots),
         arrivals_(leading),
         rescue_(rescue),
+        is_installed_(is_installed),
         disk_names_(leading),
         survey_(leading),
         block_paths_(leading) {}
@@ -66,6 +67,7 @@ class HealthMethods {
   SnapshotSpace& snapshots_;
   Arrivals arrivals_;
   const RescueCopier& rescue_;
+  bool is_installed_;
   DiskNames disk_names_;
   DamageSurvey survey_;
   BlockPaths block_paths_;

@@ -23,12 +23,6 @@ std::string line_of(const std::vector<std::string>& addresses) {
   return line;
 }
 
-std::string mount_line(const std::vector<std::string>& addresses) {
-  // One has left for good: the metaserver knows the others.
-  if (std::count(addresses.begin(), addresses.end(), "") > 0) return "fuseclient <mountpoint> <metaserver>";
-  return "fuseclient <mountpoint> <metaserver>" + line_of(addresses);
-}
-
 std::string dataserver_line(std::size_t index, const std::vector<std::string>& addresses) {
   return fmt::format("dataserver {}{}", index, line_of(addresses));
 }
@@ -83,23 +77,25 @@ Result<void> check_candidates(const std::vector<Candidate>& candidates) {
                       candidate.address, to_string(candidate.identity->cluster)));
   }
   if (!missing.empty())
-    return Error{ErrorCode::Unavailable,
-                 fmt::format("no answer from dataserver {}: all dataservers must run for the first mount", missing)};
+    return Error{
+        ErrorCode::Unavailable,
+        fmt::format("no answer from dataserver {}: all dataservers must run to create the filesystem", missing)};
   // One that was started with --join takes any place.
   for (const Candidate& candidate : candidates) {
     if (candidate.identity->index != protocol::kAnySlot && candidate.identity->slot_count != candidates.size())
       return refused_ring(
-          fmt::format("dataserver {} was started as one of {}, but the mount names {}: every dataserver and the "
-                      "mount must name the same ports, as in: {}",
-                      candidate.address, candidate.identity->slot_count, candidates.size(), mount_line(addresses)));
+          fmt::format("dataserver {} was started as one of {}, but this client names {}: every dataserver and the "
+                      "first mount or gateway must name the same ports, as in:{}",
+                      candidate.address, candidate.identity->slot_count, candidates.size(), line_of(addresses)));
   }
   for (std::size_t i = 0; i < candidates.size(); ++i) {
     const Slot index = candidates[i].identity->index;
     if (index == i || index == protocol::kAnySlot) continue;
-    const std::string difference = fmt::format(
-        "dataserver {} was started with index {}, but the mount names it in place {}", candidates[i].address, index, i);
+    const std::string difference =
+        fmt::format("dataserver {} was started with index {}, but this client names it in place {}",
+                    candidates[i].address, index, i);
     if (const auto order = own_order(candidates))
-      return refused_ring(difference + "; mount with: " + mount_line(*order));
+      return refused_ring(difference + "; name the dataservers in this order:" + line_of(*order));
     return refused_ring(difference + "; start it with: " + dataserver_line(i, addresses));
   }
   return {};
@@ -111,7 +107,7 @@ Result<void> compare_addresses(const std::vector<std::string>& ring, const std::
   const auto slot = ours - ring.begin();
   std::string difference;
   if (ours == ring.end()) {
-    difference = fmt::format("this filesystem has {} dataservers, the mount names {}", ring.size(), named.size());
+    difference = fmt::format("this filesystem has {} dataservers, but this client names {}", ring.size(), named.size());
   } else if (theirs == named.end()) {
     difference = fmt::format("dataserver {} of this filesystem, {}, is not named", slot, *ours);
   } else if (ours->empty()) {
@@ -119,7 +115,8 @@ Result<void> compare_addresses(const std::vector<std::string>& ring, const std::
   } else {
     difference = fmt::format("dataserver {} of this filesystem is {}, not {}", slot, *ours, *theirs);
   }
-  return refused_ring(difference + "; mount with: " + mount_line(ring));
+  // This advice must suit both a mount and a gateway.
+  return refused_ring(difference + "; name only the metaserver, which knows the dataservers");
 }
 
 }  // namespace mendfs::metaserver

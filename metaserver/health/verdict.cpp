@@ -150,8 +150,9 @@ class Judge {
             fmt::format("Add it again with `mend meta add {}`.", member.address));
       else if (!member.answers)
         add(Warn, "metaservers", name + " does not answer",
-            "Start it again. The others go on without it, " +
-                (spare > 0 ? fmt::format("and without {} more.", spare) : "but not without another one."));
+            spare > 0
+                ? fmt::format("Start it again. The filesystem stays available even if {} more should fail.", spare)
+                : "Start it again. If one more metaserver fails, the filesystem is unavailable.");
       else if (!member.votes)
         add(Busy, "metaservers", name + " is catching up",
             "It becomes a full member once it has all metadata. There is nothing to do.");
@@ -248,7 +249,7 @@ class Judge {
 
   /// Of the absence of all dataservers of a host.
   const char* if_reinstalled() const {
-    return health_.is_set_up_by_join ? " If the host was installed anew, type `mend join TOKEN DISKS` there." : "";
+    return health_.is_set_up_by_join ? " If the host was reinstalled, type `mend join TOKEN DISKS` there." : "";
   }
 
   /// In an installed cluster, nobody starts a dataserver by hand: it would have no service, and be gone after a reboot.
@@ -414,9 +415,11 @@ class Judge {
     const bool is_short = std::ranges::any_of(health_.dataservers, [](const Health::Dataserver& server) {
       return server.answers && server.free_bytes < server.total_bytes / 5;
     });
-    add(Note, "files", "A metadata restore can still be undone",
-        fmt::format("For {} more, no data from before the restore is freed. {}If the restore was right, `mend "
-                    "checkpoint accept` closes this undo window now.",
+    // The metadata does not say whether it was restored or recovered, nor whether a checkpoint was saved before that.
+    add(Note, "files", "Old data is kept after a metadata restore or recovery",
+        fmt::format("For {} more, no data from before that is freed, in case you have newer metadata and need to "
+                    "restore it. {}If the files are as they should be, `mend checkpoint accept` closes this undo "
+                    "window now.",
                     hours > 48 ? counted((hours + 12) / 24, "day", "days") : counted(hours, "hour", "hours"),
                     is_short ? "A disk runs short, and deleting older files does not help. " : ""));
   }

@@ -31,8 +31,8 @@ Task<Result<void>> ClusterCreator::ensure_cluster(FirstMount mount) {
     }
     if (named.empty())
       co_return Error{ErrorCode::Unavailable,
-                      "this metaserver is new: its first mount names the dataservers, as in: fuseclient <mountpoint> "
-                      "<metaserver> 2222 3333"};
+                      "this metaserver is new: the first mount or gateway must name the dataservers after the "
+                      "metaserver, as in: 1111 2222 3333"};
     if (!creating_) {
       // The creation runs in a task of its own, so it goes on if this caller gives up. Other callers wait for the same
       // task.
@@ -69,10 +69,11 @@ Task<Result<void>> ClusterCreator::create(FirstMount mount) {
   command.copy_count = redundancy_.copy_count;
   command.write_min = redundancy_.write_min;
   if (command.copy_count > mount.addresses.size())
-    co_return Error{ErrorCode::Refused,
-                    fmt::format("the metaserver was started with --copies {}, which needs as many dataservers, and the "
-                                "mount names {}",
-                                command.copy_count, mount.addresses.size())};
+    co_return Error{
+        ErrorCode::Refused,
+        fmt::format("the metaserver was started with --copies {}, which needs as many dataservers, but this "
+                    "client names {}",
+                    command.copy_count, mount.addresses.size())};
   if (proposed_cluster_.is_zero()) proposed_cluster_ = {leading_.env.random.next(), leading_.env.random.next()};
   command.cluster = proposed_cluster_;
   command.name_seed = leading_.env.random.next();

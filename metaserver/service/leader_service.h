@@ -34,6 +34,7 @@ class LeaderService {
     Duration keep_left_open = LeftOpen::kKeptFor;  // as in MetaServerOptions
     Redundancy redundancy = {};                    // of a new filesystem
     PlanOptions plan = {};
+    bool is_installed = false;  // as in MetaServerOptions
   };
   /// `member` leads in `term`.
   LeaderService(Env& env, Member& member, raft::Term term, Options options);

@@ -100,7 +100,8 @@ Task<Result<void>> MetaServer::Parts::open() {
                                .log_segment_size = options.log_segment_size,
                                .checkpoint_bytes = options.checkpoint_bytes};
   member = std::make_unique<Member>(env, std::move(member_options));
-  group_methods = std::make_unique<GroupMethods>(env, *member, [this] { return is_serving(); }, options.refer);
+  group_methods = std::make_unique<GroupMethods>(
+      env, *member, [this] { return is_serving(); }, options.refer);
   group_methods->add_to(methods_of_all);
   recovery = std::make_unique<GroupRecovery>(env, *member, options.on_restore);
   recovery->add_to(methods_of_all);
@@ -158,6 +159,7 @@ Result<void> MetaServer::Parts::begin_to_lead() {
                                 .copy_count = options.copy_count,
                                 .write_min = options.write_min.value_or(options.copy_count)};
   service_options.plan = options.plan;
+  service_options.is_installed = options.is_installed;
   service = std::make_unique<LeaderService>(env, *member, member->standing().term, std::move(service_options));
   return {};
 }

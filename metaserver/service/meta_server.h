@@ -62,6 +62,8 @@ struct MetaServerOptions {
   Duration keep_left_open = LeftOpen::kKeptFor;
   /// Whether surfstore.crash is allowed.
   bool has_lab = true;
+  /// Whether `mend init` or `mend join` has set up this metaserver. The advice of the health status depends on that.
+  bool is_installed = false;
 };
 
 class MetaServer {

@@ -55,6 +55,9 @@ class Keys(HostScenario):
                               capture_output=True, text=True, timeout=DEADLINE)
         self.assertEqual((done.returncode, done.stdout), (2, "This user cannot ask the leading metaserver\n"))
         self.assertIn("requires the cluster key", done.stderr)
+        done = subprocess.run([*done.args, "--json"], capture_output=True, text=True, timeout=DEADLINE)
+        self.assertEqual(done.returncode, 2)
+        self.assertIn('"state": "unknown"', done.stdout)
         with system.network["c"].inside():
             for name, port in (("m", META_PORT), ("d0", DATA_PORT)):
                 self.assertEqual(http_status(port, "/health", system.network[name].address), 403)

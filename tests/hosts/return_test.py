@@ -239,6 +239,30 @@ class Return(InstalledScenario):
         self.assertNotIn("metastore.before", h1.type(join))
         self.check_files(h1)
 
+    def test_two_of_three_hosts_are_led_through_a_recovery(self):
+        h1, h2, h3 = self.machines("h1", "h2", "h3")
+        self.filesystem_on(h1, h2, h3)
+        token = token_in(h1.type("mend token"))
+        for machine in (h2, h3):
+            machine.reinstall()
+        for machine in (h2, h3):
+            machine.switch_on()
+            machine.set_up(f"mend join {token} /media/a", adds=False)
+        advice = h3.attempt("mend host add").stdout
+        self.assertIn("type: mend meta recover h1:1111", advice)
+        self.assertNotIn("mend init", advice)
+        status = h1.attempt("mend status")
+        self.assertNotIn("mend meta add", status.stdout + status.stderr)
+
+        eventually(lambda: h3.attempt("mend meta recover h1:1111 --yes").returncode == 0, "it is recovered")
+        # The metaserver has just restarted, and no dataserver has a systemd unit that shows how it was set up.
+        eventually(lambda: re.search("only one metaserver\n.*mend join", h1.attempt("mend status").stdout),
+                   "the advice is for an installed cluster")
+        self.assertNotIn("undone", h1.attempt("mend status").stdout)
+        h3.type("mend host add")
+        self.assertEqual(self.metaservers(h3), ["h1:1111", "h2:1111", "h3:1111"])
+        self.check_files(h3)
+
     def test_all_hosts_are_installed_anew(self):
         h1, h2, h3 = machines = self.machines("h1", "h2", "h3")
         self.filesystem_on(*machines)

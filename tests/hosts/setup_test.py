@@ -6,7 +6,7 @@ import re
 import host_cluster
 from checked_load import CheckedLoad
 from installed import DISKS, MNT, InstalledScenario, token_in
-from processes import eventually
+from processes import LONG_DEADLINE, eventually
 
 # Of an operation while a host goes off, on a busy machine. One that waits for the host never ends.
 PATIENCE = 30
@@ -34,9 +34,11 @@ class Setup(InstalledScenario):
         token = token_in(output)
         early.type(f"mend join {token}")
         early.type(f"mount -t mendfs h1:/lab {MNT}")
-        self.assertIn("Writes wait while a host is off", h2.set_up(f"mend join {token} {DISKS}"))
+        self.assertIn("Writes wait while a host is offline", h2.set_up(f"mend join {token} {DISKS}"))
         self.assertEqual(self.metaservers(h2), ["h1:1111"])
-        self.assertIn("Any one host may be switched off", h3.set_up(f"mend join - {DISKS}", given=output))
+        self.assertRegex(h3.set_up(f"mend join - {DISKS}", given=output), "Any one host may be|keep all hosts running")
+        eventually(lambda: "Any one host may be switched off." in h3.type("mend host add"), "the cluster is protected",
+                   LONG_DEADLINE)
         cl.type(f"mend join {token}")
         cl.type(f"mount -t mendfs h1:/lab {MNT}")
 

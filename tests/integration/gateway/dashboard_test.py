@@ -8,6 +8,7 @@ import browser
 import cluster
 from cluster import eventually
 from gateway import WithGateway, login
+from installed_settings import BLOCK_SIZE
 
 AWKWARD = "<b>\"it's\" 100% 🎉.txt"
 
@@ -21,6 +22,7 @@ class Dashboard(WithGateway):
         self.addCleanup(page.close)
         return page
 
+    @cluster.original_layout
     def test_a_file_is_uploaded_damaged_and_mended(self):
         page = self.browser()
         address = f"http://127.0.0.1:{self.gateway.port}/"
@@ -68,7 +70,7 @@ class Dashboard(WithGateway):
 
     def test_mistakes_are_undone_on_a_narrow_screen(self):
         (self.mnt / "lab" / "thesis").mkdir(parents=True)
-        self.assertEqual(self.mend("set", "/lab", "--trash", "1h", "--quota", "1M").returncode, 0)
+        self.assertEqual(self.mend("set", "/lab", "--quota", "1M").returncode, 0)
         stray = self.mnt / "lab" / os.fsdecode(b"caf\xe9?" + b"long" * 30)
         stray.write_text("stray")
         stray.unlink()
@@ -135,7 +137,7 @@ class Dashboard(WithGateway):
         self.system.restart_servers()
         self.mnt = self.system.mount().path
         self.gateway = self.start_gateway()
-        self.assertEqual(self.mend("set", "/", "--trash", "1h", "--block-size", "64K").returncode, 0)
+        self.assertEqual(self.mend("set", "/", "--block-size", "64K").returncode, 0)
 
         def expiries():
             self.put("/fs/file", os.urandom(8 << 20))
@@ -144,7 +146,7 @@ class Dashboard(WithGateway):
         self.assertIn(eventually(expiries, "the trash gives way")[0]["node"], ("node1", "node2"))
         page = self.browser()
         page.open(f"http://127.0.0.1:{self.gateway.port}/#events")
-        page.wait_for("left the trash early")
+        page.wait_for("purged from the trash early")
         self.assertIs(self.gateway.json("GET", "/api/events")[1]["metaserver_silent"], False)
         self.system.metaserver.kill()
         page.wait_for("The events of the trash and of garbage collection are missing here")
@@ -163,6 +165,7 @@ class Dashboard(WithGateway):
         self.assertIn("a new kind", unknown)
 
     def test_after_a_drain_all_is_well_and_servers_keep_their_numbers(self):
+        self.system.mend("set", "--copies", 2, "/")  # or none of the three dataservers could leave
         (self.mnt / "file").write_bytes(b"x" * 20_000)
         self.system.metaserver.rpc.ring.drain_server(0)
         eventually(lambda: len(self.system.status()["slots"]) == 2, "it has left")
@@ -229,13 +232,13 @@ class Dashboard(WithGateway):
 
     def test_a_user_has_only_the_files_of_the_home(self):
         ann = self.add_user("ann", "--home", "/ann")
-        self.put("/fs/hers", b"x" * 2000, **login(ann))
+        self.put("/fs/hers", b"x" * 4 * BLOCK_SIZE, **login(ann))
         page = self.browser()
         # The browser keeps what the address says. A page at such an address could ask nothing.
         page.open(f"http://{ann['access_key']}:{ann['secret_key']}@127.0.0.1:{self.gateway.port}/")
         page.open(f"http://127.0.0.1:{self.gateway.port}/?again")
         page.click("td a", "hers")
-        page.wait_for("4 blocks of 512 bytes")
+        page.wait_for("4 blocks of 4.0 KiB")
         self.assertEqual(page.run("return document.getElementById('nav').innerText"), "Files")
         self.assertEqual(self.mend("snapshot", "create", "/ann", "monday").returncode, 0)
         page.open(f"http://127.0.0.1:{self.gateway.port}/?again#files/?snapshots")
@@ -243,11 +246,11 @@ class Dashboard(WithGateway):
         self.assertEqual(page.run("return document.querySelectorAll('main button').length"), 0)
 
     def test_a_file_whose_name_is_no_text(self):
-        (self.mnt / os.fsdecode(b"caf\xe9 \xc3\xa9.txt")).write_bytes(b"x" * 2000)
+        (self.mnt / os.fsdecode(b"caf\xe9 \xc3\xa9.txt")).write_bytes(b"x" * 4 * BLOCK_SIZE)
         page = self.browser()
         page.open(f"http://127.0.0.1:{self.gateway.port}/#files")
         page.click("td a", " é.txt")
-        page.wait_for("4 blocks of 512 bytes")
+        page.wait_for("4 blocks of 4.0 KiB")
 
     def test_a_folder_with_many_files(self):
         (self.mnt / "many").mkdir()

@@ -66,6 +66,33 @@ class Advice(Scenario):
             dataserver.node.start()
         eventually(lambda: not system.status()["slots"][1]["taken_out"], "it is back")
 
+    def test_set_announces_only_a_real_migration_and_refuses_in_units(self):
+        system = self.cluster(dataservers=2)
+        port = system.metaserver.port
+        (system.mnt / "empty").mkdir()
+        self.assertNotIn("migrat", mend(port, "set", "--block-size", "4K", "/empty")[1])
+        # A migration cannot finish while a file is open for writing.
+        with open(system.mnt / "empty/open", "wb", buffering=0) as file:
+            file.write(bytes(3072))
+            os.fsync(file.fileno())
+            code, output, _ = mend(port, "set", "--block-size", "4K", "/empty")
+            self.assertEqual(code, 0)
+            self.assertNotIn("migrat", output)
+            self.assertIn("Existing files are migrated", mend(port, "set", "--block-size", "8K", "/empty")[1])
+        for folder in ("/empty", system.mnt / "empty"):
+            code, _, complaint = mend(port, "set", "--quota", "2K", folder)
+            self.assertEqual(code, 1)
+            self.assertIn("/empty already holds 3.0 KiB, which is 1.0 KiB more than a quota of 2.0 KiB", complaint)
+        self.assertEqual(mend(port, "set", "--quota", "3K", "/empty")[0], 0)
+
+    def test_a_gateway_with_wrong_dataservers_is_not_told_to_mount(self):
+        system = self.cluster(dataservers=2)
+        ports = [server.port for server in (system.metaserver, *reversed(system.dataservers))]
+        done = subprocess.run([BIN / "gateway", *map(str, [system.ports.take(), *ports])], capture_output=True, text=True,
+                              timeout=DEADLINE)
+        self.assertIn("name only the metaserver", done.stderr)
+        self.assertNotIn("fuseclient", done.stderr)
+
     def test_a_metaserver_of_an_older_version(self):
         class Older:
             def _dispatch(self, method, _):

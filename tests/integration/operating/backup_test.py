@@ -149,6 +149,19 @@ class FromDataservers(WithPage):
         server.start()
         eventually(lambda: not log.exists() and any(server.store.glob("metadata/*.export")), "it has a new one")
 
+    def test_the_backups_are_listed_without_a_metaserver(self):
+        self.begin()
+        eventually(lambda: "backup on" in self.mend("status").stdout, "there is a copy")
+        self.system.metaserver.kill()
+        listing = ["checkpoint", "restore", "--copy", "list", "--from-dataservers", self.system.dataserver(0).port]
+        done = self.mend(*listing)
+        self.assertEqual((done.returncode, done.stderr), (0, ""))
+        self.assertRegex(done.stdout, r"\Aname +last change +dataserver\n(\w{16}  [-0-9]+ [:0-9]+  \S+\n)+\Z")
+        self.system.dataserver(1).kill()
+        done = self.mend(*listing)
+        self.assertEqual(done.returncode, 1)
+        self.assertRegex(done.stderr, f"may be incomplete.*:{self.system.dataserver(1).port}")
+
     def test_wrong_words_are_refused(self):
         self.begin()
         eventually(lambda: "backup on" in self.mend("status").stdout, "there is a copy")
@@ -159,7 +172,7 @@ class FromDataservers(WithPage):
         self.system.metaserver.wipe()
         self.system.metaserver.start()
         self.assertIn("is no dataserver", self.mend("checkpoint", "restore", source[0], self.system.metaserver.port).stderr)
-        self.assertRegex(self.mend("checkpoint", "restore", *source, "--copy", "list").stderr, r"There are: \w{16} on ")
+        self.assertRegex(self.mend("checkpoint", "restore", *source, "--copy", "none").stderr, r"There are: \w{16} on ")
         self.assertIn("reaches back", self.mend("checkpoint", "restore", *source, "--until", "2001-01-31 12:00:00").stderr)
 
 

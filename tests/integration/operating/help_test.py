@@ -59,6 +59,11 @@ class Help(unittest.TestCase):
         for one in self.helps:
             self.assertNotRegex(one.text, r"\b(U?INT|TEXT|REQUIRED|SUBCOMMAND|Needs:|Excludes:)| in \[|[{}]", one.name)
 
+    def test_an_option_that_excludes_many_says_so_once(self):
+        text = " ".join(next(one.text for one in self.helps if one.name == "mend set").split())
+        self.assertNotIn("Not with --list", text)
+        self.assertIn("Not with --audit, --block-size, --copies", text)
+
     def test_values_as_people_type_them(self):
         for line in ("mend set --trash 30 days --quota 500 MB --quota-files 100k --block-size 4KB /a",
                      "mend snapshot schedule --daily 08 --hold 1y /a", "mend mirror --every 90min /a h:/a",

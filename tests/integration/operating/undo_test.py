@@ -52,7 +52,6 @@ class WithTrash(Scenario):
         self.system.restart_servers()
         self.mnt = self.system.mount(mount_options).path
         self.system.until_writable()
-        self.told("set", "--trash", "24h", self.mnt)
 
     def mend(self, *arguments, who=()):
         """In the folder of the programs: other users may not be able to get there."""
@@ -138,7 +137,7 @@ class Trash(WithTrash):
         script = "mkdir t; echo > t/old; rm t/old; sleep 0.1; echo > t/a; echo > t/b; rm t/a; rm t/b; rmdir t"
         subprocess.run(["sh", "-ec", script], cwd=self.mnt, check=True)
         tree = self.mnt / "t"
-        self.assertIn(f"1 name stays in the trash, from earlier deletions. To get all back: "
+        self.assertIn(f"1 item stays in the trash, from earlier deletions. To get all back: "
                       f"mend trash restore --all {tree}", self.said("trash", "restore", tree))
         self.assertEqual(sorted(os.listdir(tree)), ["a", "b"])
         self.assertEqual(self.told("trash", "restore", tree / "old")["files"], 1)

@@ -137,13 +137,64 @@ TEST_CASE("nothing is promised while a server is away", "[mend]") {
   ClusterView view = cluster_of(4, 3);
   view.copies = 3;
   view.lacks_copies = true;
-  CHECK_THAT(describe_protection(view), Contains("once all copies are made"));
+  CHECK_THAT(describe_protection(view), Contains("keep all hosts running") && !Contains("switched off"));
   view.members[0].answers = false;
   CHECK_THAT(describe_protection(view), Contains("h1:1111") && !Contains("Any one host") && !Contains("host remove"));
   view.dataservers[0].answers = false;
   CHECK_THAT(describe_protection(view), Contains("mend host remove h1"));
   view.members[0].answers = true;
   CHECK_THAT(describe_protection(view), Contains("h1:2222") && !Contains("Any one host"));
+}
+
+TEST_CASE("no host may be switched off while files are migrated", "[mend]") {
+  ClusterView view = cluster_of(3, 3);
+  view.copies = 3;
+  view.is_migrating = true;
+  CHECK_THAT(describe_protection(view), Contains("keep all hosts running") && !Contains("switched off"));
+}
+
+TEST_CASE("copies count only when they are complete and on different hosts", "[mend]") {
+  answers::ClusterStatus status;
+  for (const char* host : {"h1", "h2", "h3", "h1"}) {
+    answers::Dataserver& server = status.slots.emplace_back();
+    server.slot = static_cast<std::uint32_t>(status.slots.size() - 1);
+    server.host = host;
+    server.state = "up";
+    server.writable = true;
+  }
+  answers::PlacementGroup& group = status.lists.emplace().emplace_back();
+  group.copies = 3;
+  group.complete = {0, 1, 2};
+  REQUIRE_FALSE(are_copies_missing(status));
+  SECTION("a copy is incomplete") { group.complete = {0, 1}; }
+  SECTION("another host has stood in during an outage") { group.complete = {0, 1, 3}; }
+  SECTION("a blank disk is rebuilding") { status.slots[3].state = "rebuilding"; }
+  SECTION("a dataserver takes no writes yet") { status.slots[2].writable = false; }
+  CHECK(are_copies_missing(status));
+}
+
+TEST_CASE("a host that finds no leader is told of the recovery that fits", "[mend]") {
+  ClusterView view = cluster_of(3, 3);
+  view.members[0].answers = view.members[2].answers = false;
+  CHECK(needs_recovery(view));
+  CHECK_THAT(describe_wait(view, "/a"),
+             Contains("put these back, type: mend meta recover h2:1111") && !Contains("init"));
+
+  view.unasked = {{"h3", 1111}};
+  view.dataservers[2].answers = false;
+  CHECK_FALSE(needs_recovery(view));
+  CHECK_THAT(describe_wait(view, "/a"), Contains("Dataservers of h3") && Contains("No answer from h3:1111") &&
+                                            Contains("lost for good, type: mend meta recover h2:1111"));
+
+  view.members[0].answers = true;
+  CHECK_THAT(describe_wait(view, "/a"), !Contains("recover") && !Contains("init"));
+
+  view.members[0].answers = view.members[1].answers = false;
+  CHECK_THAT(describe_wait(view, "/a"), !Contains("recover") && !Contains("init"));
+  view.unasked.clear();
+  view.dataservers[2].answers = true;
+  CHECK_FALSE(needs_recovery(view));
+  CHECK_THAT(describe_wait(view, "/a"), Contains("mend init --restore /a") && !Contains("recover"));
 }
 
 TEST_CASE("a host with most of the dataservers may not be switched off", "[mend]") {

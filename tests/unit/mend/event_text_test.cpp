@@ -53,3 +53,14 @@ TEST_CASE("Events of several dataservers are sorted by their times", "[mend]") {
   lines.add(earlier);
   CHECK(lines.text() == line_of_event(earlier) + line_of_event(event_of("read", true)));
 }
+
+TEST_CASE("An early purge of the trash says how much was purged, and why", "[mend]") {
+  answers::TrashEvent event;
+  event.what = "expired early";
+  event.files = 2;
+  event.bytes = 2048;
+  event.server = 1;
+  EventLines lines(false);
+  lines.add(event);
+  CHECK(lines.text().ends_with(" 2 files were purged from the trash early (2.0 KiB): dataserver 1 needed the space\n"));
+}

@@ -212,20 +212,46 @@ TEST_CASE("a metaserver that is away is named, with what to do", "[mend]") {
   CHECK(
       shows("metaserver   m1:1111               up\n"
             "metaserver   m2:1111               down for 12 s\n"
-            "             start it again: the others go on without it, but not without another one\n"));
+            "             start it again: if one more metaserver fails, the filesystem is unavailable\n"));
 
   rpc::Struct never_heard = member("m1:1111", 1);
   never_heard.erase("silent_ms");
   rpc::Struct replaced = member("m2:1111", 1);
   replaced["is_replaced"] = true;
-  set_group({member("m0:1111", 0), never_heard, replaced, member("m3:1111", 1), member("m4:1111", 1, false)});
+  set_group({member("m0:1111", 0), never_heard, replaced, member("m3:1111", 1), member("m4:1111", 1, false),
+             member("m5:1111", 1)});
   CHECK(
       shows("metaserver   m1:1111               down\n"
-            "             start it again: the others go on without it, but not without another one\n"
+            "             start it again: if one more metaserver fails, the filesystem is unavailable\n"
             "metaserver   m2:1111               up, with another directory than before\n"
             "             add it again: mend meta add m2:1111\n"
             "metaserver   m3:1111               up\n"
-            "metaserver   m4:1111               up, catching up\n"));
+            "metaserver   m4:1111               up, catching up\n"
+            "metaserver   m5:1111               up\n"));
+}
+
+TEST_CASE("nobody is told to add a metaserver while none leads", "[mend]") {
+  answers::GroupStatus status;
+  for (const char* address : {"m0:1111", "m1:1111", "m2:1111"}) {
+    answers::GroupMember& member = status.members.emplace_back();
+    member.address = address;
+    member.votes = true;
+  }
+  status.members[0].is_self = true;
+  status.members[1].is_replaced = true;
+  status.members[1].silent_ms = 1;
+  CHECK_THAT(describe_followers(status),
+             !Catch::Contains("meta add") && Catch::Contains("until 2 of them are running"));
+  CHECK_THAT(describe_group(status), !Catch::Contains("meta add") && Catch::Contains("cannot vote"));
+  status.leader = "m0:1111";
+  CHECK_THAT(describe_followers(status), Catch::Contains("mend meta add m1:1111"));
+  CHECK_THAT(describe_group(status), Catch::Contains("mend meta add"));
+}
+
+TEST_CASE("the trash is counted in items", "[mend]") {
+  answers::StatusReport status = read_status(status_with(slot_in("up")));
+  status.trash.entries = 3;
+  CHECK_THAT(describe("m", status), Catch::Contains("trash        3 items, "));
 }
 
 TEST_CASE("a group is not well while only its leader knows who votes", "[mend]") {

@@ -80,16 +80,16 @@ TEST_CASE("another number of servers is named with the right line", "[ring]") {
   std::vector<Candidate> candidates = fitting();
   candidates[1].identity->slot_count = 4;
   const Result<void> result = check_candidates(candidates);
-  CHECK(says(result, "127.0.0.1:3333 was started as one of 4, but the mount names 3"));
-  CHECK(says(result, "fuseclient <mountpoint> <metaserver> 2222 3333 host:4444"));
+  CHECK(says(result, "127.0.0.1:3333 was started as one of 4, but this client names 3"));
+  CHECK(says(result, "must name the same ports, as in: 2222 3333 host:4444"));
 }
 
 TEST_CASE("servers in another order are named with the order that is theirs", "[ring]") {
   std::vector<Candidate> candidates = fitting();
   std::swap(candidates[0], candidates[1]);
   const Result<void> result = check_candidates(candidates);
-  CHECK(says(result, "127.0.0.1:3333 was started with index 1, but the mount names it in place 0"));
-  CHECK(says(result, "mount with: fuseclient <mountpoint> <metaserver> 2222 3333 host:4444"));
+  CHECK(says(result, "127.0.0.1:3333 was started with index 1, but this client names it in place 0"));
+  CHECK(says(result, "name the dataservers in this order: 2222 3333 host:4444"));
 }
 
 TEST_CASE("a server with an index that another has is told its own line", "[ring]") {
@@ -106,7 +106,7 @@ TEST_CASE("later mounts are compared with the ring", "[ring]") {
   CHECK(says(compare_addresses(ring, {"127.0.0.1:1", "127.0.0.1:2"}), "dataserver 2 of this filesystem, 127.0.0.1:3"));
   CHECK(
       says(compare_addresses(ring, {"127.0.0.1:1", "127.0.0.1:2", "127.0.0.1:3", "127.0.0.1:4"}), "has 3 dataservers"));
-  CHECK(says(compare_addresses(ring, {"h:1", "h:2"}), "mount with: fuseclient <mountpoint> <metaserver> 1 2 3"));
+  CHECK(says(compare_addresses(ring, {"h:1", "h:2"}), "name only the metaserver"));
 }
 
 }  // namespace mendfs::metaserver

@@ -42,6 +42,8 @@ TEST_CASE_METHOD(WellCluster, "the way back from a restore is a note, which tell
                  "[verdict]") {
   health.restore_hours_left = 7 * 24;
   REQUIRE(judge(health).is_well());
+  // The same note follows `mend meta recover`, which cannot be undone.
+  CHECK_THAT(judge(health).findings.at(0).title, Contains("recovery") && !Contains("undone"));
   CHECK_THAT(judge(health).findings.at(0).advice, Contains("For 7 days more") && !Contains("runs short"));
   server(2).free_bytes = server(2).total_bytes / 7;
   CHECK_THAT(judge(health).findings.at(0).advice, Contains("runs short") && Contains("mend checkpoint accept"));
@@ -107,7 +109,7 @@ TEST_CASE_METHOD(WellCluster, "a dead host is given up in the way in which it wa
   health.is_set_up_by_join = true;
   CHECK_THAT(worst().advice, Contains("`mend host remove b`"));
   health.dataservers.push_back({.slot = 4, .answers = false, .host = "b"});
-  CHECK_THAT(worst().advice, Contains("`mend host remove b`") && Contains("installed anew"));
+  CHECK_THAT(worst().advice, Contains("`mend host remove b`") && Contains("reinstalled"));
   health.is_set_up_by_join = false;
   CHECK_THAT(worst().advice, Contains("`mend server drain b`"));
 }
@@ -243,7 +245,7 @@ TEST_CASE_METHOD(WellCluster, "each trouble of the metaservers is named", "[verd
   CHECK(worst().title == "The metaserver at m2:1 is catching up");
   health.metaservers[2] = {.address = "m2:1", .answers = false};
   CHECK(worst().title == "The metaserver at m2:1 does not answer");
-  CHECK_THAT(worst().advice, Contains("but not without another one"));
+  CHECK_THAT(worst().advice, Contains("If one more metaserver fails"));
   health.metaservers[2].is_replaced = true;
   CHECK_THAT(worst().advice, Contains("mend meta add m2:1"));
   health.read_only = "metadata older than data";

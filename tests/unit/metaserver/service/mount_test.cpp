@@ -93,8 +93,8 @@ TEST_CASE("a second mount is compared with the ring; a third names nothing", "[m
   const auto wrong = cluster->mount({4, 4}, {"2222", "2224", "2223"});
   CHECK(wrong.meta.code == ErrorCode::Refused);
   CHECK(wrong.meta.message ==
-        "dataserver 1 of this filesystem is 127.0.0.1:2223, not 127.0.0.1:2224; mount with: fuseclient <mountpoint> "
-        "<metaserver> 2222 2223 2224");
+        "dataserver 1 of this filesystem is 127.0.0.1:2223, not 127.0.0.1:2224; name only the metaserver, which "
+        "knows the dataservers");
 }
 
 TEST_CASE("two mounts at once make one ring", "[mount]") {
