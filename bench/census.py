@@ -66,7 +66,7 @@ def main() -> None:
     os.environ["MENDFS_BIN"] = os.path.abspath(arguments.programs)
     sys.path.insert(0, str(ROOT / "tests/integration"))
     cluster: Any = importlib.import_module("cluster")
-    system = cluster.Cluster()
+    system = cluster.Cluster(original_layout=True)
     try:
         report(system, "empty")
         for number in range(arguments.files):

@@ -128,7 +128,7 @@ def main() -> None:
         lambda system: measure_reads(system, arguments.read_mib, arguments.layers, arguments.rounds),
     ]
     for measure in measures:
-        system = cluster.Cluster()
+        system = cluster.Cluster(original_layout=True)
         try:
             measure(system)
         finally:

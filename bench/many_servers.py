@@ -65,7 +65,7 @@ def share_stopped(system: Any, paths: list[pathlib.Path]) -> float:
 
 
 def measure(cluster: Any, count: int, files: int, idle: float) -> str:
-    system = cluster.Cluster(dataservers=count, start=False)
+    system = cluster.Cluster(dataservers=count, start=False, original_layout=True)
     try:
         for server in system.servers:
             server.command[server.command.index("--log-level") + 1] = "info"

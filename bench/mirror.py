@@ -154,7 +154,7 @@ def main() -> None:
         if arguments.only not in (None, name):
             continue
         with contextlib.ExitStack() as stack:
-            sites = [two_sites.Site(stack.enter_context(contextlib.closing(cluster.Cluster())), f"site{number}")
+            sites = [two_sites.Site(stack.enter_context(contextlib.closing(cluster.Cluster(original_layout=True))), f"site{number}")
                      for number in (1, 2)]
             for site in sites:
                 subprocess.run(site.command("set", "--block-size", "4K", "--stripe", "4M", "--audit", "off", "/"),

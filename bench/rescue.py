@@ -54,7 +54,7 @@ def main() -> None:
     os.environ["MENDFS_BIN"] = os.path.abspath(arguments.programs)
     sys.path.insert(0, str(ROOT / "tests/integration"))
     cluster: Any = importlib.import_module("cluster")
-    system = cluster.Cluster()
+    system = cluster.Cluster(original_layout=True)
     try:
         measure(system, cluster.BIN / "mend", arguments.files)
     finally:

@@ -33,7 +33,7 @@ def main() -> None:
     cluster: Any = importlib.import_module("cluster")
     checked_load: Any = importlib.import_module("checked_load")
     eventually = cluster.eventually
-    system = cluster.Cluster(dataservers=SERVERS)
+    system = cluster.Cluster(dataservers=SERVERS, original_layout=True)
 
     def mend(*words: object) -> None:
         subprocess.run([str(cluster.BIN / "mend"), "--metaserver", str(system.metaserver.port), *map(str, words)], check=True,

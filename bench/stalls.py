@@ -42,7 +42,7 @@ def write(path: pathlib.Path, pieces: list[bytes], strike: Callable[[], None]) -
 
 
 def measure(cluster: Any, pieces: list[bytes], signal_number: int | None) -> str:
-    system = cluster.Cluster(dataservers=4)
+    system = cluster.Cluster(dataservers=4, original_layout=True)
     victim = system.dataservers[VICTIM]
     try:
         (system.mnt / "files").mkdir()

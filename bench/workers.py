@@ -24,7 +24,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[1]
 
 def measure(what: str, options: list[str], rounds: int) -> None:
     cluster: Any = importlib.import_module("cluster")
-    system = cluster.Cluster(options=options)
+    system = cluster.Cluster(options=options, original_layout=True)
     loads = importlib.import_module("worker_loads").Loads(system.mnt, system.directory)
     try:
         for _ in range(rounds):

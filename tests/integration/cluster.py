@@ -7,6 +7,9 @@
             cluster.dataserver(1).kill()
             ...
 
+A cluster has the settings of `mend init` (installed_settings.py). A test of the original layout (512-byte blocks, two
+copies, round robin, read audit, no trash) asks for it with the decorator `@cluster.original_layout`.
+
 Everything lives in one temporary directory and ends with the test, also when it fails (then the logs are shown). Ports
 are taken from a range of its own, with a lock each, so tests run side by side. Nothing sleeps for a fixed time:
 eventually() waits for a condition until a deadline.
@@ -30,9 +33,10 @@ import xmlrpc.client
 SHARED = pathlib.Path(__file__).resolve().parent
 sys.path.append(str(SHARED))
 
+import installed_settings  # noqa: E402
 from processes import DEADLINE, Mount, Server, User, eventually, is_mounted  # noqa: E402
 
-__all__ = ["BIN", "Cluster", "Scenario", "eventually", "is_mounted", "main"]
+__all__ = ["BIN", "Cluster", "Scenario", "eventually", "is_mounted", "main", "original_layout"]
 
 BIN = pathlib.Path(os.environ.get("MENDFS_BIN", SHARED.parents[1] / "build" / "bin"))
 SKIPPED = 77  # what ctest takes for "cannot be run here"
@@ -84,7 +88,9 @@ class PortTaken(OSError):
 class Cluster:
     """One metaserver or a group of them, some dataservers, any number of mounts; the first is `mnt`."""
 
-    def __init__(self, dataservers=3, mount=True, options=(), start=True, data_ports=(), metaservers=1):
+    def __init__(self, dataservers=3, mount=True, options=(), start=True, data_ports=(), metaservers=1,
+                 original_layout=False):
+        self._needs_settings = not original_layout
         self.ports = Ports()
         for port in data_ports:
             if not self.ports.take_this(port):
@@ -194,7 +200,35 @@ class Cluster:
                       self.directory / f"{name}.log", self.directory, path)
         self.mounts.append(mount)
         mount.start()
+        # With "wait", the servers may not be running yet.
+        if self._needs_settings and "wait" not in options:
+            self.apply_installed_settings()
         return mount
+
+    def apply_installed_settings(self, programs=BIN):
+        """Requires a mount, because the first mount creates the filesystem. A dataserver without --host counts as a
+        host of its own."""
+        hosts = {server.command[server.command.index("--host") + 1] if "--host" in server.command else server.name
+                 for server in self.dataservers}
+
+        def set_root(*options):
+            return json.loads(self.mend("set", "--json", *options, "/", programs=programs))
+        # An election can refuse the command. A mount with "subdir" has made a folder, which is migrated first.
+        if eventually(lambda: set_root(*installed_settings.options_for(len(hosts))), "the root is set")["following"]:
+            eventually(lambda: set_root()["following"] == 0, "all folders have the settings")
+        self._needs_settings = False
+
+    def mend(self, *arguments, programs=BIN):
+        """Runs a command that must succeed, and returns its output."""
+        command = [programs / "mend", "--metaserver", ",".join(str(server.port) for server in self.metaservers), *arguments]
+        done = subprocess.run([str(word) for word in command], capture_output=True, text=True, timeout=DEADLINE)
+        if done.returncode != 0:
+            raise subprocess.SubprocessError(f"mend {arguments}: {done.stdout}{done.stderr}")
+        return done.stdout
+
+    def empty_trash(self):
+        """Deleted files and old versions keep their inodes and their blocks until then."""
+        eventually(lambda: self.mend("trash", "empty", "--json", "/"), "the trash is emptied")
 
     def corrupt(self, index, path, *arguments):
         """Runs `corrupt` on that dataserver; what it says with --json."""
@@ -249,11 +283,23 @@ class Cluster:
     def locate(self, path):
         return self.metaserver.rpc.ns.locate(path)
 
+    def holders(self, path, block=0):
+        """Returns the numbers of the dataservers that store this block of the file, the primary first."""
+        located = self.locate(path)
+        return located["holders"][(located["start"] + block // located["stripe_blocks"]) % located["slot_count"]]
+
+
+def original_layout(test):
+    """Decorates a test, or a class of tests, whose clusters keep the layout of servers that are started by hand."""
+    test.has_original_layout = True
+    return test
+
 
 class Scenario(unittest.TestCase):
     """A test with clusters that end with it."""
 
     maxDiff = 2000
+    has_original_layout = False
     SECONDS_MAX = 800  # of one test that hangs; ctest's own limit would leave mounts behind
 
     def run(self, result=None):
@@ -272,6 +318,8 @@ class Scenario(unittest.TestCase):
         return user
 
     def cluster(self, **options):
+        test = getattr(self, self._testMethodName)
+        options.setdefault("original_layout", getattr(test, "has_original_layout", self.has_original_layout))
         cluster = Cluster(**options)
         self.addCleanup(lambda: cluster.close(show_logs=self._has_failed()))
         return cluster

@@ -19,6 +19,7 @@ def content_of(size, seed=0):
     return b"".join(hashlib.sha256(b"%d %d" % (seed, i)).digest() for i in range(size // 32 + 1))[:size]
 
 
+@cluster.original_layout
 class DesignParameters(Scenario):
     def test_01_metadata_and_data_are_on_different_servers(self):
         system = self.cluster()

@@ -12,6 +12,7 @@ import urllib.request
 import cluster
 from cluster import BIN, Scenario, eventually
 from full_disk_test import ON_SMALL_DISK
+from installed_settings import BLOCK_SIZE
 from processes import DEADLINE, LET_GO_OF_MOUNTS
 
 MIB = 1 << 20
@@ -119,6 +120,7 @@ class Disks(Scenario):
         server.start()
         self.assertTrue(is_filled(file))
         file.unlink()
+        system.empty_trash()
         eventually(lambda: taken_by(server.store) < 8 * MIB, "a full store frees what is deleted")
 
     def test_nine_tenths_of_a_small_disk_are_filled_with_data(self):
@@ -127,6 +129,7 @@ class Disks(Scenario):
         fill(file)
         self.assertGreater(file.stat().st_size, 135 * MIB)
         file.unlink()
+        system.empty_trash()
         eventually(lambda: all(int(server.rpc.node.status()["free_bytes"]) > 135 * MIB
                                for server in system.dataservers), "the space is free again")
 
@@ -157,7 +160,7 @@ class Disks(Scenario):
         self.assertEqual(list(pathlib.Path(server.store, "segments").iterdir()), [])
         server.command.append("--allow-unmounted")
         server.start()
-        eventually(lambda: int(server.rpc.node.status()["blocks"]) == MIB // 512, "it is rebuilt")
+        eventually(lambda: int(server.rpc.node.status()["blocks"]) == MIB // BLOCK_SIZE, "it is rebuilt")
 
     def test_an_emptied_directory_is_rebuilt_and_that_is_an_event(self):
         system = self.pair()
@@ -167,7 +170,7 @@ class Disks(Scenario):
         server.kill()
         server.wipe()
         server.start()
-        eventually(lambda: int(server.rpc.node.status()["blocks"]) == MIB // 512, "it is rebuilt")
+        eventually(lambda: int(server.rpc.node.status()["blocks"]) == MIB // BLOCK_SIZE, "it is rebuilt")
         self.assertRegex(self.events(system), r"^[-\d :.]+ dataserver 1 started with an empty store[^\n]*\n$")
 
     def test_the_days_between_scrubs_are_an_option(self):

@@ -6,6 +6,7 @@ import subprocess
 
 import cluster
 from cluster import BIN, eventually
+from installed_settings import BLOCK_SIZE
 
 SPARSE_SIZE = 64 << 20
 PIECE = 1 << 20
@@ -18,7 +19,9 @@ class Follow(cluster.Scenario):
         self.system = self.cluster(dataservers=4)
         self.top = self.system.mnt / "top"
         self.sub = self.top / "sub"
-        self.sub.mkdir(parents=True)
+        self.top.mkdir()
+        self.mend("set", "--copies", "2", self.top)  # as before the third host has joined
+        self.sub.mkdir()
 
     def mend(self, *arguments):
         command = [BIN / "mend", "--metaserver", f"127.0.0.1:{self.system.metaserver.port}", *arguments]
@@ -66,23 +69,23 @@ class Follow(cluster.Scenario):
 
         self.assertIn("are migrated", self.mend("set", "--copies", "3", self.top))
         for path in files:
-            eventually(lambda path=path: self.is_kept(path, 3, 512), f"{path} follows", deadline=FOLLOW_MAX)
+            eventually(lambda path=path: self.is_kept(path, 3, BLOCK_SIZE), f"{path} follows", deadline=FOLLOW_MAX)
         eventually(lambda: [file["path"] for file in self.left()["waiting"]] == ["/top/busy"], "one file is named",
                    deadline=FOLLOW_MAX)
         self.assertIn("/top/busy: it is open for writing", self.mend("set", self.top))
-        self.assertTrue(self.is_kept(self.top / "busy", 2, 512))
+        self.assertTrue(self.is_kept(self.top / "busy", 2, BLOCK_SIZE))
         busy.write(b"second")
         busy.close()
         self.until_followed()
-        self.assertTrue(self.is_kept(self.top / "busy", 3, 512))
+        self.assertTrue(self.is_kept(self.top / "busy", 3, BLOCK_SIZE))
         self.check(before, contents)
         self.assertEqual(reader.read(), contents[self.top / "large"][1000:])
         self.assertEqual(mapped[:], contents[self.top / "large"])
 
-        self.mend("set", "--block-size", "4096", self.top)
+        self.mend("set", "--block-size", 2 * BLOCK_SIZE, self.top)
         self.until_followed()
         for path in [*files, self.top / "busy"]:
-            self.assertTrue(self.is_kept(path, 3, 4096), path)
+            self.assertTrue(self.is_kept(path, 3, 2 * BLOCK_SIZE), path)
         self.check(before, contents)
         self.assertEqual((self.top / "busy").read_bytes(), b"first second")
         # What was there before uses no space any more.
@@ -125,7 +128,7 @@ class Follow(cluster.Scenario):
         self.until_followed()
         elsewhere = self.system.mount()
         for path, content in last.items():
-            self.assertTrue(self.is_kept(path, 3, 512))
+            self.assertTrue(self.is_kept(path, 3, BLOCK_SIZE))
             self.assertEqual((elsewhere.path / "top" / path.name).read_bytes(), content)
 
     def test_a_restarted_metaserver_goes_on(self):
@@ -136,7 +139,7 @@ class Follow(cluster.Scenario):
         self.system.metaserver.restart()
         self.until_followed()
         for path, content in contents.items():
-            self.assertTrue(self.is_kept(path, 3, 512))
+            self.assertTrue(self.is_kept(path, 3, BLOCK_SIZE))
             self.assertEqual(path.read_bytes(), content)
 
     def test_a_file_is_set_with_its_folder(self):

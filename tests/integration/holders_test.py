@@ -6,6 +6,7 @@ import time
 
 import cluster
 from cluster import eventually
+from installed_settings import BLOCK_SIZE, WRITE_MIN
 
 STALL_MAX = 60.0  # seconds; 5 are promised, but not where tests run side by side
 PIECE = 64 << 10
@@ -23,6 +24,7 @@ class Holders(cluster.Scenario):
         self.folder = self.system.mnt / "safe"
         self.folder.mkdir()
         set_copies(self.folder, 3, 1)
+        os.setxattr(self.folder, "user.mendfs.stripe_size", b"%d" % (PIECE // 4))  # each piece is on every dataserver
 
     def write_on(self, name, disturb):
         """Writes and syncs pieces, of which each server has some, and disturbs the servers meanwhile. The longest time
@@ -75,10 +77,10 @@ class Holders(cluster.Scenario):
         for path in (file, self.folder):
             self.assertEqual(os.getxattr(path, "user.mendfs.copies"), b"3")
             self.assertEqual(os.getxattr(path, "user.mendfs.write_min"), b"1")
-            self.assertEqual(os.getxattr(path, "user.mendfs.block_size"), b"512")
+            self.assertEqual(os.getxattr(path, "user.mendfs.block_size"), b"%d" % BLOCK_SIZE)
             self.assertIn(b"2 servers", os.getxattr(path, "user.mendfs.redundancy"))
             self.assertEqual(os.listxattr(path), [])
-        self.assertEqual(os.getxattr(self.system.mnt, "user.mendfs.copies"), b"2")
+        self.assertEqual(os.getxattr(self.system.mnt, "user.mendfs.write_min"), b"%d" % WRITE_MIN)
         for name, value in (("copies", b"9"), ("copies", b"0"), ("write_min", b"4"), ("block_size", b"700")):
             with self.assertRaises(OSError):
                 os.setxattr(self.folder, f"user.mendfs.{name}", value)

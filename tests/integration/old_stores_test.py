@@ -267,7 +267,8 @@ class OldStores(Scenario):
 
     def cluster_at(self, ports):
         try:
-            return eventually(lambda: self.cluster(start=False, data_ports=ports), "the stores' ports are free", 120)
+            return eventually(lambda: self.cluster(start=False, data_ports=ports, original_layout=True),
+                              "the stores' ports are free", 120)
         except AssertionError as taken:
             self.skipTest(str(taken))
 

@@ -12,6 +12,7 @@ import urllib.request
 
 import cluster
 from cluster import Scenario, eventually
+from installed_settings import BLOCK_SIZE
 from processes import DEADLINE, LONG_DEADLINE
 
 BLOCK = 512
@@ -25,6 +26,7 @@ class Promises(Scenario):
     def all_up(self, system):
         eventually(lambda: all(slot["state"] == "up" for slot in system.status()["slots"]), "all dataservers are up")
 
+    @cluster.original_layout
     def test_1_a_blocked_write_says_on_whom_and_how_long(self):
         system = self.cluster()
         system.dataserver(2).kill()
@@ -59,27 +61,34 @@ while True:
         self.assertEqual(writer.wait(), -signal.SIGINT)
         self.assertTrue(system.mnt.stat(), "the mount is well")
 
-    def test_2_a_block_without_a_good_copy_is_an_error_and_its_neighbours_are_not(self):
+    def check_that_only_the_lost_block_is_an_error(self, size):
         system = self.cluster()
-        data = content_of(20 * BLOCK)
+        data = content_of(20 * size)
         (system.mnt / "file").write_bytes(data)
-        start = system.locate("/file")["start"]
-        for copy in (0, 1):
-            system.corrupt((start + 8 + copy) % 3, "/file", "--block", 8)
-        with open(system.mnt / "file", "rb", buffering=0) as file:
-            self.assert_errno(errno.EIO, os.pread, file.fileno(), BLOCK, 8 * BLOCK)
-            fd = os.open(system.mnt / "file", os.O_RDONLY | os.O_DIRECT)
+        for holder in system.holders("/file", 8):
+            system.corrupt(holder, "/file", "--block", 8)
+        with open(system.mount().path / "file", "rb", buffering=0) as file:
+            self.assert_errno(errno.EIO, os.pread, file.fileno(), size, 8 * size)
+            fd = os.open(file.name, os.O_RDONLY | os.O_DIRECT)
             self.addCleanup(os.close, fd)
             for block in (7, 9):
-                buffer = cluster_mmap(BLOCK)
-                self.assertEqual(os.preadv(fd, [buffer], block * BLOCK), BLOCK)
-                self.assertEqual(buffer[:], data[block * BLOCK:(block + 1) * BLOCK])
+                buffer = cluster_mmap(size)
+                self.assertEqual(os.preadv(fd, [buffer], block * size), size)
+                self.assertEqual(buffer[:], data[block * size:(block + 1) * size])
 
         with open(system.mnt / "file", "r+b", buffering=0) as file:
-            file.seek(8 * BLOCK)
-            file.write(data[8 * BLOCK:9 * BLOCK])
+            file.seek(8 * size)
+            file.write(data[8 * size:9 * size])
         self.assertEqual((system.mnt / "file").read_bytes(), data, "writing the whole block heals it")
 
+    def test_2_a_block_without_a_good_copy_is_an_error_and_its_neighbours_are_not(self):
+        self.check_that_only_the_lost_block_is_an_error(BLOCK_SIZE)
+
+    @cluster.original_layout
+    def test_2_its_neighbours_in_the_same_page_are_no_error_either(self):
+        self.check_that_only_the_lost_block_is_an_error(BLOCK)
+
+    @cluster.original_layout
     def test_3_every_open_checks_again(self):
         system = self.cluster()
         data = content_of(6 * BLOCK)
@@ -115,6 +124,7 @@ while True:
             self.assertEqual((system.mnt / f"before{i}").read_bytes(), content_of(50_000, i))
             self.assertEqual((system.mnt / f"after{i}").read_bytes(), content_of(50_000, 100 + i))
 
+    @cluster.original_layout
     def test_5_two_neighbours_wiped_together_is_an_error_never_zeros(self):
         system = self.cluster()
         data = content_of(30 * BLOCK)
@@ -258,7 +268,8 @@ while True:
             (system.mnt / directory / "file").write_bytes(b"seen")
             os.stat(system.mnt / directory / "file")
         (system.mnt / "waiting" / "old").write_bytes(b"old")
-        system.dataserver(0).kill()
+        for server in system.dataservers[:2]:
+            server.kill()
         draft = system.mnt / "waiting" / "new"
         writer = self.user(system, f"open({str(draft)!r}, 'wb', buffering=0).write(bytes(65536))")
         eventually(lambda: (second / "waiting" / "new").exists(), "the new file is made")
@@ -268,7 +279,7 @@ while True:
         for directory in ("waiting", "other"):
             os.rename(second / directory / "file", second / directory / "moved")
         eventually(lambda: not (system.mnt / "other" / "file").exists(), "a change of another directory is pushed")
-        system.dataserver(0).start()
+        system.restart_servers()
         self.assertEqual((writer.wait(LONG_DEADLINE), mover.wait(LONG_DEADLINE)), (0, 0))
         eventually(lambda: not (system.mnt / "waiting" / "file").exists(), "the change of the waiting one is pushed")
 
@@ -320,13 +331,18 @@ while True:
         system = self.cluster()
         data = content_of(60 * BLOCK)
         (system.mnt / "file").write_bytes(data)
-        hanging = system.dataserver(1)
+        uncached = system.mount().path
+        hanging = system.dataserver(system.holders("/file")[0])
         hanging.signal(signal.SIGSTOP)
         try:
-            self.assertEqual((system.mnt / "file").read_bytes(), data)
+            self.assertEqual((uncached / "file").read_bytes(), data)
         finally:
             hanging.signal(signal.SIGCONT)
         (system.mnt / "file").write_bytes(data + data)
+
+    @cluster.original_layout
+    def test_a_server_that_hangs_stops_no_audited_read(self):
+        self.test_a_server_that_hangs_stops_no_read()
 
     def test_8_bad_input_changes_nothing(self):
         system = self.cluster(dataservers=2)

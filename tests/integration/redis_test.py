@@ -8,6 +8,7 @@ import subprocess
 import cluster
 from cluster import Scenario, eventually
 from disks_test import MIB, block_of, fill, is_filled, taken_by
+from installed_settings import BLOCK_SIZE
 from processes import DEADLINE, Process
 
 DURABLE = ("--appendonly", "yes", "--appendfsync", "always")
@@ -73,7 +74,7 @@ class InRedis(Scenario):
         return self.refusal([*self.plain, *options])[1]
 
     def has_a_mebibyte(self, server):
-        return int(server.rpc.node.status()["blocks"]) == MIB // 512 and self.system.is_whole()
+        return int(server.rpc.node.status()["blocks"]) == MIB // BLOCK_SIZE and self.system.is_whole()
 
     def test_two_dataservers_share_a_redis_and_outlive_its_restart(self):
         redis = self.redis(*DURABLE)
@@ -218,6 +219,7 @@ class InRedis(Scenario):
         redis.ask("CONFIG", "SET", "maxmemory", "48mb")
         self.system.dataserver(1).start()
         file.unlink()
+        self.system.empty_trash()
         eventually(lambda: redis.used() < 26 * MIB, "what was deleted is gone from Redis")
         self.assertEqual(redis.ask("STRLEN", "ballast"), str(16 * MIB + 1))
 

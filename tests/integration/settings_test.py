@@ -19,11 +19,8 @@ def copies_of(path):
 
 class Settings(cluster.Scenario):
     def start(self, dataservers=3, options=()):
-        """The root gets the settings of `mend init`."""
         self.system = self.cluster(dataservers=dataservers, options=options)
         self.mnt = self.system.mnt
-        self.mend("set", "--copies", 3, "--write-min", 2, "--block-size", "4K", "--stripe", "4M", "--audit", "off",
-                  "--trash", "24h", "/")
 
     def run_mend(self, *arguments):
         command = [BIN / "mend", "--metaserver", self.system.metaserver.port, *arguments]
@@ -43,6 +40,18 @@ class Settings(cluster.Scenario):
     def until_migrated(self):
         eventually(lambda: self.system.metaserver.rpc.ns.set_redundancy("/", 0, 0, 0)["following"] == 0,
                    "no migration is left")
+
+    def root_settings(self, **options):
+        [root] = json.loads(self.cluster(**options).mend("set", "--list", "--json"))["folders"]
+        return [root.get(name) for name in ("copies", "write_min", "block_size", "stripe_size", "audit", "trash_seconds")]
+
+    def test_the_clusters_of_the_tests_have_the_settings_of_mend_init(self):
+        self.assertEqual(self.root_settings(), [3, 2, 4096, 4 << 20, False, 86400])
+        self.assertEqual(self.root_settings(dataservers=2), [2, 2, 4096, 4 << 20, False, 86400])
+
+    @cluster.original_layout
+    def test_a_test_can_ask_for_the_original_layout(self):
+        self.assertEqual(self.root_settings()[:5], [2, 2, 512, 512, True])
 
     @unittest.skipUnless(os.geteuid() == 0, "only root can be another user")
     def test_only_administrators_change_settings(self):

@@ -9,6 +9,7 @@ from cluster import BIN, eventually
 STRIPE = 64 << 10
 
 
+@cluster.original_layout
 class Stripes(cluster.Scenario):
     def setUp(self):
         super().setUp()

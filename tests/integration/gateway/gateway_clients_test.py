@@ -212,6 +212,7 @@ class QuorumStore(WithGateway):
         self.assertEqual((status, answer["message"]), (200, "The server is node4 of the filesystem."), answer)
         eventually(lambda: "node4" in self.gateway.json("GET", "/api/cluster/status")[1], "it is one of them")
 
+    @cluster.original_layout
     def test_nodes_are_taken_out_and_in(self):
         content = random.Random(6).randbytes(500_000)
         (self.mnt / "file").write_bytes(content)
@@ -270,6 +271,7 @@ class Copies(WithGateway):
     def put_key(self, key):
         return self.gateway.ask("PUT", f"/api/kv/{key}", json.dumps({"value": key}))[0]
 
+    @cluster.original_layout
     def test_each_interface_has_its_own_write_minimum(self):
         one, two = "/files", "/api/files"
         self.assertEqual((self.upload(one, "a"), self.upload(two, "b"), self.put_key("k")), (200, 200, 200))
@@ -298,7 +300,6 @@ class Copies(WithGateway):
         return [int(os.getxattr(self.mnt / path, f"user.mendfs.{name}")) for name in ("copies", "write_min")]
 
     def test_an_upload_leaves_the_settings_of_an_existing_folder(self):
-        self.system.metaserver.rpc.ns.set_redundancy("/", 3, 2, 4096)
         (self.mnt / "files").mkdir()
         self.assertEqual((self.upload("/files", "a"), self.put_key("k")), (200, 200))
         for path in ("files", "files/a", "files/.keys/k"):
@@ -306,7 +307,6 @@ class Copies(WithGateway):
 
     def test_the_keys_keep_their_write_minimum_in_a_new_folder(self):
         settings = self.system.metaserver.rpc.ns.set_redundancy
-        settings("/", 3, 2, 4096)
         self.assertEqual(self.put_key("k"), 200)
         eventually(lambda: settings("/", 0, 0, 0)["following"] == 0, "no migration is left")
         self.assertEqual([self.settings_of(path) for path in ("files", "files/.keys/k")], [[3, 1], [3, 2]])
@@ -328,6 +328,7 @@ class Copies(WithGateway):
         status, answer = self.gateway.json("POST", "/checkpoint")
         self.assertEqual((status, answer["error"]), (503, "No node has saved a checkpoint."))
 
+    @cluster.original_layout
     def test_first_uploads_that_come_together(self):
         with futures.ThreadPoolExecutor(8) as pool:
             done = list(pool.map(lambda i: self.upload(("/files", "/api/files")[i % 2], f"file{i}"), range(8)))

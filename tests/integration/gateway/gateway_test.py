@@ -151,6 +151,8 @@ class Tree(WithGateway):
         self.put("/fs/before", content)
         self.system.dataserver(1).kill()
         self.assertEqual(self.gateway.ask("GET", "/fs/before")[2], content)
+        eventually(lambda: self.gateway.ask("PUT", "/fs/before", content)[0] == 200, "two dataservers take an upload")
+        self.system.dataserver(2).kill()
         status, answer = self.gateway.json("PUT", "/fs/new", content)
         self.assertEqual(status, 503)
         self.assertIn("does not answer", answer["error"])
@@ -170,6 +172,7 @@ class Tree(WithGateway):
         self.assertEqual(self.gateway.ask("GET", "/fs/fast")[2], b"done")
 
 
+    @cluster.original_layout
     def test_what_is_kept_is_never_old(self):
         path = self.mnt / "page"
         path.write_bytes(b"one")
@@ -218,7 +221,7 @@ class Group(Scenario):
 
 class FullDisk(Scenario):
     def test_an_upload_without_space_is_told_so_and_leaves_the_old_file(self):
-        system = self.cluster(start=False)
+        system = self.cluster(dataservers=2, start=False)
         server = system.dataserver(1)
         server.command = [*ON_SMALL_DISK, "100m", str(server.store), *server.command]
         if subprocess.run([*ON_SMALL_DISK, "1m", "/tmp", "true"], capture_output=True).returncode != 0:

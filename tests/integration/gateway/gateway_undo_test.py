@@ -7,10 +7,6 @@ from s3 import WithS3
 
 
 class Undo(WithS3):
-    def setUp(self):
-        super().setUp()
-        self.set("/", "--trash", "1h")
-
     def set(self, *arguments):
         done = self.mend("set", *arguments)
         self.assertEqual(done.returncode, 0, done.stderr)

@@ -81,6 +81,7 @@ class Comparison(unittest.TestCase):
         self.assertEqual(lost_keys(old, new), [("up", "gauge"), ("up.host", "label")])
 
 
+@cluster.original_layout  # in which the answers of the last release were recorded
 class OldAnswers(WithGateway):
     def setUp(self):
         self.system = self.cluster(mount=False)

@@ -319,13 +319,13 @@ class Uploads(WithUploads):
         os.chown(self.box / "group", -1, 77)
         (self.box / "group").chmod(0o2755)
         self.add_user("bob", "--home", "/ann/box/home", "--uid", 1234)
-        for name, value in (("audit", "off"), ("block-size", 4096), ("stripe", "1M"), ("copies", 3), ("quota", "1M"),
+        for name, value in (("audit", "on"), ("block-size", 8192), ("stripe", "1M"), ("copies", 2), ("quota", "1M"),
                             ("trash", "1h"), ("write-min", 1)):
             self.command("set", f"/ann/box/{name}", f"--{name}", value)
         for name, attribute in (("audit", "audit"), ("block-size", "block_size"), ("stripe", "stripe_size")):
             folder, setting = self.box / name, "user.mendfs." + attribute
             eventually(lambda: os.getxattr(folder / "goes", setting) == os.getxattr(folder, setting), "the folder follows")
-        eventually(lambda: os.getxattr(self.box / "copies/goes", "user.mendfs.copies") == b"3", "the folder follows")
+        eventually(lambda: os.getxattr(self.box / "copies/goes", "user.mendfs.copies") == b"2", "the folder follows")
         eventually(lambda: os.getxattr(self.box / "write-min/goes", "user.mendfs.write_min") == b"1", "the folder follows")
         self.command("snapshot", "schedule", "/ann/box/schedule", "--daily", 1)
         for file in list(self.box.rglob("a")):

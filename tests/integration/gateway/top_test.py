@@ -14,6 +14,7 @@ import unittest
 import cluster
 from cluster import BIN, eventually
 from gateway import WithGateway, login
+from installed_settings import COPIES
 from processes import DEADLINE
 
 BUSY, IDLE = 61001, 61002
@@ -75,8 +76,8 @@ say(str(count))
         self.assertEqual(bytes_of(row_of(sample, "mounts", "client", busy)), (SIZE, written))
         self.assertEqual(bytes_of(row_of(sample, "mounts", "client", self.mnt)), (0, SIZE))
         self.assertEqual(bytes_of(row_of(sample, "users", "uid", IDLE)), (0, 0))
-        # Two copies. What was sent again counts again.
-        self.assertGreaterEqual(sum(bytes_of(row)[1] for row in sample["dataservers"]), 2 * (SIZE + written))
+        # What was sent again counts again.
+        self.assertGreaterEqual(sum(bytes_of(row)[1] for row in sample["dataservers"]), COPIES * (SIZE + written))
         self.assertGreaterEqual(sum(bytes_of(row)[0] for row in sample["dataservers"]), SIZE)
 
     def test_accounts_are_counted_and_only_administrators_see_it(self):
@@ -98,7 +99,8 @@ say(str(count))
         self.sample_with(lambda sample: row_of(sample, "mounts", "client", stopped.path).get("state") == "up", "it reports")
         (self.mnt / "file").touch()
         stopped.signal(signal.SIGSTOP)
-        self.system.dataserver(1).kill()
+        for server in self.system.dataservers[1:]:
+            server.kill()
         self.user(self.system, f"file = os.open({str(self.mnt / 'file')!r}, os.O_WRONLY)\nos.write(file, bytes(9000))\nos.fsync(file)")
         sample = self.sample_with(lambda sample: row_of(sample, "mounts", "client", self.mnt).get("waiting") == 1
                                   and row_of(sample, "mounts", "client", stopped.path).get("state") != "up", "a write waits")

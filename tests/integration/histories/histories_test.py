@@ -246,6 +246,10 @@ class RealMounts(Scenario):
         self.assertGreater(sum(outcome.disturbances.values()), 0)
         self.assertEqual(Event(*json.loads(json.dumps(outcome.events[0]))), outcome.events[0])
 
+    @cluster.original_layout
+    def test_a_short_history_across_dataservers(self):
+        self.test_a_short_history()
+
 
 if __name__ == "__main__":
     cluster.main()

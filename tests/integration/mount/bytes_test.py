@@ -124,6 +124,10 @@ class Bytes(Twin):
                     os.close(fd)
                 self.assertEqual(paths[1].read_bytes(), paths[0].read_bytes(), f"seed {seed}, after close")
 
+    @cluster.original_layout
+    def test_random_operations_across_dataservers(self):
+        self.test_random_operations()
+
     def test_a_sparse_file_reads_as_zeros_between(self):
         def sparse(root):
             with open(root / "sparse", "w+b") as file:

@@ -8,6 +8,7 @@ import subprocess
 import unittest
 import cluster
 from cluster import BIN, Scenario, eventually
+from installed_settings import BLOCK_SIZE, COPIES
 from processes import DEADLINE
 
 MIB = 1 << 20
@@ -57,13 +58,14 @@ class Clones(Scenario):
 
         write(self.mnt / "clone", 4096, b"c" * 4096)
         write(self.source, 8192, b"s" * 4096)
-        self.assertEqual(self.block_count(), before + 2 * 2 * 8)
+        self.assertEqual(self.block_count(), before + 2 * COPIES * 4096 // BLOCK_SIZE)
         other = self.system.mount().path
         self.assertEqual(read(other / "clone", 0, 2 * MIB), BYTES[:4096] + b"c" * 4096 + BYTES[8192:])
         self.assertEqual(read(other / "source", 0, 2 * MIB), BYTES[:8192] + b"s" * 4096 + BYTES[12288:])
         self.assertEqual(read(other / "clone", 10 * GIB - 3, 100), b"end")
         self.source.unlink()
         (self.mnt / "clone").unlink()
+        self.system.empty_trash()
         eventually(lambda: self.block_count() == 0, "all space is free")
 
     def test_cp_clones_a_large_file_unless_the_mount_says_no(self):
@@ -71,8 +73,8 @@ class Clones(Scenario):
         subprocess.run(["cp", self.source, self.mnt / "clone"], check=True)
         self.assertEqual(self.block_count(), before)
         self.assertEqual((self.mnt / "clone").read_bytes(), BYTES)
-        self.assertEqual(self.info(self.mnt / "clone")["blocks_shared"], 4096)
-        self.assertIn("4096 blocks are shared", self.mend("info", self.source)[1])
+        self.assertEqual(self.info(self.mnt / "clone")["blocks_shared"], len(BYTES) // BLOCK_SIZE)
+        self.assertIn(f"{len(BYTES) // BLOCK_SIZE} blocks are shared", self.mend("info", self.source)[1])
 
         other = self.system.mount(options=["noclone"]).path
         subprocess.run(["cp", other / "source", other / "copy"], check=True)
@@ -94,23 +96,23 @@ class Clones(Scenario):
         self.assertEqual(read(self.mnt / "clone", 10 * GIB - 3, 100), b"end")
 
     def test_what_cannot_be_cloned_is_refused_in_a_sentence(self):
-        (self.mnt / "three").mkdir()
-        self.assertEqual(self.mend("set", "--copies", "3", self.mnt / "three")[0], 0)
+        (self.mnt / "two").mkdir()
+        self.assertEqual(self.mend("set", "--copies", "2", self.mnt / "two")[0], 0)
         other = self.system.mount().path
         target = self.mnt / "clone"
         for source, into, sentence in [(self.mnt / "none", target, "No such file"),
-                                       (self.mnt / "three", target, "only files"),
+                                       (self.mnt / "two", target, "only files"),
                                        (__file__, target, "not in a mount"),
                                        (self.source, self.source, "the name is taken"),
                                        (self.source, self.mnt / "none" / "clone", "No such file"),
                                        (self.source, other / "clone", "the same mount"),
-                                       (self.source, self.mnt / "three" / "clone", "other copies")]:
+                                       (self.source, self.mnt / "two" / "clone", "other copies")]:
             code, output, complaint = self.mend("clone", source, into)
             self.assertEqual((code, output), (1, ""))
             self.assertIn(sentence, complaint)
         with open(other / "source", "r+b"):
             self.assertIn("open for writing", self.mend("clone", self.source, target)[2])
-        self.assertEqual(sorted(path.name for path in self.mnt.rglob("*")), ["source", "three"])
+        self.assertEqual(sorted(path.name for path in self.mnt.rglob("*")), ["source", "two"])
         self.assertEqual(self.source.read_bytes(), BYTES)
 
     @unittest.skipUnless(os.geteuid() == 0, "only root can become somebody else")
@@ -142,7 +144,6 @@ class Clones(Scenario):
             self.assertEqual(self.mend("verify", path)[0], 0)
 
     def test_a_file_that_is_overwritten_has_a_version(self):
-        self.assertEqual(self.mend("set", "--trash", "1h", self.mnt)[0], 0)
         self.source.write_bytes(b"new")
         self.source.write_bytes(b"newer")
         self.assertEqual(self.mend("versions", self.source)[1].count("truncated"), 1)

@@ -38,6 +38,10 @@ class Copies(Twin):
             self.both(change, f"step {step}: {size} bytes from {from_offset} to {to_offset}")
             self.assert_same_trees(f"step {step}")
 
+    @cluster.original_layout
+    def test_random_ranges_across_dataservers(self):
+        self.test_random_ranges_are_copied_as_on_an_ordinary_filesystem()
+
     def test_within_one_file(self):
         def change(root):
             (root / "file").write_bytes(random.Random(3).randbytes(200_000))

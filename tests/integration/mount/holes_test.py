@@ -63,6 +63,10 @@ class Holes(Twin):
                 _, found = self.both(change, what)
                 self.assertEqual(used(self.mnt / f"file{seed}"), sum(end - begin for begin, end in found), what)
 
+    @cluster.original_layout
+    def test_random_files_across_dataservers(self):
+        self.test_random_files_have_the_holes_of_an_ordinary_filesystem()
+
     def test_copies_keep_holes(self):
         size = 2 << 30
         image = self.mnt / "image"
@@ -126,9 +130,11 @@ class Holes(Twin):
     def test_without_its_servers_a_file_is_data(self):
         path = self.mnt / "sparse"
         make_sparse(path, 10 * MIB, [MIB])
-        self.system.dataserver(0).kill()
+        first, *others = (self.system.dataserver(slot) for slot in self.system.holders("/sparse"))
+        first.kill()
         self.assertEqual(stretches(path), [(MIB, MIB + PAGE)], "the other copies know")
-        self.system.dataserver(1).kill()
+        for server in others:
+            server.kill()
         self.assertEqual(stretches(path), [(0, 10 * MIB)])
 
 

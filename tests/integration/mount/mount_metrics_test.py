@@ -10,6 +10,7 @@ from processes import DEADLINE, LONG_DEADLINE
 
 
 class MountMetrics(Scenario):
+    @cluster.original_layout
     def test_a_drained_dataserver_is_not_missed(self):
         system = self.cluster(dataservers=3, mount=False)
         port = system.ports.take()

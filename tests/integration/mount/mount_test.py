@@ -153,6 +153,7 @@ except FileNotFoundError:
 
 
 class Metrics(Scenario):
+    @cluster.original_layout
     def test_a_mount_tells_metrics_once_it_has_the_port(self):
         system = self.cluster()
         port = system.ports.take()
@@ -275,11 +276,11 @@ class Corrupt(Scenario):
         system = self.cluster(dataservers=5)
         (system.mnt / "file").write_bytes(b"x" * 100)
         listed = system.corrupt(0, "/file", "--list")
-        first, second = listed["blocks"][0]
+        first, *others = listed["blocks"][0]
         told = system.run_corrupt(first, "/file")
         self.assertEqual(told.returncode, 0, told.stderr)
         self.assertRegex(told.stdout, r"block 0 .*byte \d+ .*was 0x[0-9a-f]{2}, is 0x[0-9a-f]{2}")
-        elsewhere = next(slot for slot in range(5) if slot not in (first, second))
+        elsewhere = next(slot for slot in range(5) if slot not in (first, *others))
         refused = system.run_corrupt(elsewhere, "/file")
         self.assertEqual(refused.returncode, 1)
         self.assertIn(str(system.dataserver(first).port), refused.stderr)
@@ -292,7 +293,7 @@ class Corrupt(Scenario):
         for _ in range(2):
             told.append(system.corrupt(1, "/file", "--seed", 42))
             del told[-1]["place"]  # a mended copy lies elsewhere
-            (system.mnt / "file").read_bytes()
+            system.mend("heal", "/file")
             inode = str(told[-1]["inode"])
             eventually(lambda: not system.dataserver(1).rpc.block.verify(inode)["bad"], "it is mended")
         self.assertEqual(told[0], told[1])

@@ -69,6 +69,7 @@ class Postgres(Scenario):
         for word in ("PANIC", "could not read", "could not write", "could not fsync", "invalid page"):
             self.assertNotIn(word, self.log())
 
+    @cluster.original_layout  # in which writes wait for a single dataserver
     def test_transactions_go_on_when_a_dataserver_returns(self):
         self.run_program("pgbench", "-h", self.sockets, "-i", "-q", "postgres")
         for turn, server in enumerate(self.system.dataservers, 1):

@@ -60,11 +60,11 @@ call("fsync", log)
 call("close", log)
 """)
         eventually(user.said, "the log is open")
-        holder = system.dataserver(system.locate("/log")["start"])
-        holder.kill()
+        for slot in system.holders("/log")[:2]:
+            system.dataserver(slot).kill()
         user.tell("go")
         self.assertTrue(user.stands_still())
-        holder.start()
+        system.restart_servers()
         self.assertEqual(user.wait(), 0)
         self.assertEqual(user.said(), ["open", "fsync:0", "close:0"])
         self.assertEqual(log.read_text(), "".join(f"record {number}\n" for number in range(20)))
@@ -130,12 +130,14 @@ file.close()
 say("closed")
 """)
         eventually(user.said, "the file is open")
-        # Not known to be away yet, it lets the write return before anybody has the bytes.
-        holder = system.dataserver(system.locate("/file")["start"])
-        holder.signal(signal.SIGSTOP)
+        # The mount does not miss these dataservers yet, so the write returns before any of them has the bytes.
+        holders = [system.dataserver(slot) for slot in system.holders("/file")[:2]]
+        for holder in holders:
+            holder.signal(signal.SIGSTOP)
         user.tell("go")
         eventually(lambda: user.said() == ["open", "ran"], "the programs have run, and the file is not closed")
-        holder.signal(signal.SIGCONT)
+        for holder in holders:
+            holder.signal(signal.SIGCONT)
         self.assertEqual(user.wait(), 0)
         self.assertEqual((system.mnt / "file").read_bytes(), b"x" * 100)
 

@@ -10,6 +10,8 @@ from cluster import Scenario, eventually
 class Suspended(Scenario):
     def test_files_that_are_open_and_have_no_name_are_there_afterwards(self):
         system = self.cluster()
+        # Whatever leaves the trash is kept for a lapsed session, so the test could not see which files are deleted.
+        system.mend("set", "--trash", "off", "/")
         sleeper, other = system.mounts[0], system.mount().path
         (other / "deleted meanwhile").write_bytes(b"x" * 10_000)
         user = self.user(system, f"""

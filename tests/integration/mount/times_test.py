@@ -108,6 +108,7 @@ MAP_LOCKED = 0x2000  # of mmap(2); Python has no name for it
 
 
 class KeptInMemory(Scenario):
+    @cluster.original_layout
     def test_a_second_read_asks_no_server_for_data_and_mends(self):
         system = self.cluster()
         data = os.urandom(3_000_000)

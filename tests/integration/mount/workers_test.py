@@ -95,6 +95,7 @@ class WorkerScenario(Scenario):
                       system.directory, path)
         system.mounts.append(mount)
         mount.start()
+        system.apply_installed_settings()
         return mount
 
 
@@ -231,8 +232,6 @@ class Crashes(WorkerScenario):
     def test_a_file_keeps_its_stripes_through_two_crashes(self):
         system = self.cluster()
         mount = system.mounts[0]
-        settings = ("--block-size", "4K", "--stripe", "4M", "--audit", "off", "--copies", "3", "--write-min", "2")
-        self.assertEqual(mend("set", "--metaserver", system.metaserver.port, *settings, "/").returncode, 0)
         user = self.ready_user(system, mount, """
 old = os.open("file", os.O_RDWR | os.O_CREAT)
 os.write(old, b"." * 65536)

@@ -28,6 +28,7 @@ class Census(Scenario):
             (self.system.mnt / str(number)).write_bytes(b"bytes")
         for number in range(1, 20):
             (self.system.mnt / str(number)).unlink()
+        self.system.empty_trash()
         eventually(lambda: (status := self.system.status())["inodes"] == 2 and status["cuts_pending"] == 0,
                    "the files are deleted")
         told = json.loads(self.said("census", "--wait", "--json"))

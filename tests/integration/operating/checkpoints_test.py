@@ -7,6 +7,7 @@ import subprocess
 
 import cluster
 from cluster import BIN, Scenario, eventually, is_mounted
+from installed_settings import BLOCK_SIZE, COPIES
 from processes import DEADLINE
 
 
@@ -103,6 +104,7 @@ class Checkpoints(Restoring):
 
     def test_files_that_have_changed_since_fit_their_data(self):
         system = self.cluster()
+        system.mend("set", "--trash", "off", "/")  # The trash would keep the old data.
         mnt = system.mnt
         (mnt / "folder").mkdir()
         for name in ("folder/deleted", "folder/cut", "written anew", "grown", "same"):
@@ -112,8 +114,8 @@ class Checkpoints(Restoring):
 
         def blocks():
             return sum(int(slot["blocks"]) for slot in system.status()["slots"])
-        # 90,000 bytes are 176 blocks, each twice.
-        eventually(lambda: blocks() >= 2 * 5 * 176, "the dataservers have told what they have")
+        per_file = -(-90_000 // BLOCK_SIZE)
+        eventually(lambda: blocks() >= COPIES * 5 * per_file, "the dataservers have told what they have")
         for name in ("folder/deleted", "link"):
             (mnt / name).unlink()
         os.truncate(mnt / "folder" / "cut", 1000)
@@ -121,7 +123,7 @@ class Checkpoints(Restoring):
         with open(mnt / "grown", "ab") as file:
             file.write(b"new")
         system.mounts[0].unmount()
-        eventually(lambda: blocks() <= 2 * (2 * 177 + 3), "the dataservers have deleted and cut the files")
+        eventually(lambda: blocks() <= COPIES * (2 * per_file + 2), "the dataservers have deleted and cut the files")
         self.assertEqual(sorted(self.restore(system, checkpoint)), ["/folder/deleted", "/link"])
         mnt = self.remounted(system)
         self.assertEqual(sorted(entry.name for entry in mnt.iterdir()), ["folder", "grown", "same", "written anew"])
@@ -193,11 +195,8 @@ class ChangedServers(Restoring):
     FILES = {f"folder/{number}": bytes([number]) * (number * 20_000) for number in range(1, 8)}
     WHOLE_WITHIN = 300
 
-    def begin(self, dataservers=3, write_min=2):
-        self.system = self.cluster(dataservers=dataservers, start=False)
-        self.system.metaserver.command += ["--write-min", str(write_min)]
-        self.system.restart_servers()
-        self.system.mount()
+    def begin(self, dataservers=3):
+        self.system = self.cluster(dataservers=dataservers)
         (self.system.mnt / "folder").mkdir()
         for path, content in self.FILES.items():
             (self.system.mnt / path).write_bytes(content)
@@ -276,12 +275,12 @@ class ChangedServers(Restoring):
 
     def test_files_are_kept_otherwise(self):
         self.begin(dataservers=4)
-        self.by_hand("set", "--copies", 3, "--write-min", 2, self.system.mnt / "folder")
+        self.by_hand("set", "--copies", 4, "--write-min", 3, self.system.mnt / "folder")
         (self.system.mnt / "folder" / "later").write_bytes(b"later" * 50_000)
         self.check()
 
     def test_writes_went_on_without_one_that_was_away(self):
-        self.begin(write_min=1)
+        self.begin()
         away = self.system.dataserver(1)
         away.kill()
         eventually(lambda: all(1 not in held["holders"] for held in self.system.status()["lists"]), "nobody needs it")

@@ -10,6 +10,7 @@ import urllib.request
 
 import cluster
 from cluster import BIN, Scenario, eventually
+from installed_settings import BLOCK_SIZE, COPIES
 from processes import DEADLINE
 
 NOBODY = "127.0.0.1:9"  # discard: no test and no mendfs listens there
@@ -40,7 +41,8 @@ class Mend(Scenario):
         self.assertRegex(lines[2], r"^             [\d,]+ blocks, 0 repaired, [\d.]+ GiB free of [\d.]+ GiB, 0 MiB stored$")
         self.assertEqual(lines[3], f"             in {system.dataserver(0).store.resolve()}")
         self.assertRegex(lines[10], "^metadata     .*backup")
-        self.assertTrue(lines[11].startswith("mount        ") and lines[11].endswith(str(system.mnt)), lines[11])
+        self.assertEqual(lines[11], "trash        empty")
+        self.assertTrue(lines[12].startswith("mount        ") and lines[12].endswith(str(system.mnt)), lines[12])
         state = json.loads(self.mend("status", "--json", "--metaserver", port)[1])
         self.assertEqual((state["state"], len(state["slots"]), state["slots"][1]["state"]), ("ok", 3, "up"))
 
@@ -100,8 +102,9 @@ class Mend(Scenario):
     def test_servers_tell_metrics(self):
         system = self.cluster(dataservers=2)
         (system.mnt / "file").write_bytes(b"x" * 5000)
+        primary = system.dataserver(system.holders("/file")[0])
         for server, wanted in ((system.metaserver, 'mendfs_metaserver_dataserver_up{slot="1",'),
-                               (system.dataserver(0), 'mendfs_dataserver_call_duration_seconds_count{call="write"}')):
+                               (primary, 'mendfs_dataserver_call_duration_seconds_count{call="write"}')):
             with urllib.request.urlopen(f"http://127.0.0.1:{server.port}/metrics", timeout=DEADLINE) as answer:
                 text = answer.read().decode()
             self.assertIn(wanted, text)
@@ -188,11 +191,11 @@ class Mend(Scenario):
         system = self.cluster()
         file = system.mnt / "folder" / "a file"
         file.parent.mkdir()
-        file.write_bytes(os.urandom(5000))
+        file.write_bytes(os.urandom(10 * BLOCK_SIZE - 1))
         code, output, complaint = self.mend("info", file, "--blocks")
         self.assertEqual((code, complaint), (0, ""))
-        self.assertIn("/folder/a file: 5000 bytes", output)
-        self.assertEqual(output.count("good on dataserver"), 20, output)
+        self.assertIn(f"/folder/a file: {10 * BLOCK_SIZE - 1} bytes", output)
+        self.assertEqual(output.count("good on dataserver"), 10 * COPIES, output)
         self.assertEqual(self.mend("verify", file)[0], 0)
 
         damaged = system.corrupt(1, "/folder/a file")
@@ -213,8 +216,6 @@ class Mend(Scenario):
         system = self.cluster()
         folder = system.mnt / "folder"
         folder.mkdir()
-        code, _, complaint = self.mend("set", "--copies", "3", "--block-size", "4096", folder)
-        self.assertEqual((code, complaint), (0, ""))
         (folder / "file").write_bytes(os.urandom(20_000))
         os.sync()
         number = str(system.locate("/folder/file")["data_number"])
@@ -232,11 +233,11 @@ class Mend(Scenario):
         folder.mkdir()
         (folder / "file").write_bytes(os.urandom(20_000))
         number = system.locate("/folder/file")["data_number"]
-        self.assertEqual(self.mend("set", "--copies", "3", "--block-size", "4096", folder)[0], 0)
+        self.assertEqual(self.mend("set", "--block-size", "8192", folder)[0], 0)
         eventually(lambda: system.locate("/folder/file")["data_number"] != number, "the bytes are moved")
         located = system.locate("/folder/file")
         self.assertEqual(located["inode"], number)
-        self.assertEqual(self.mend("verify", folder / "file"), (0, "/folder/file: all 15 copies are good\n", ""))
+        self.assertEqual(self.mend("verify", folder / "file"), (0, "/folder/file: all 9 copies are good\n", ""))
         system.corrupt(1, "/folder/file")
         self.assertEqual(self.mend("verify", folder / "file")[0], 1)
         self.assertEqual(self.mend("heal", folder / "file")[0], 0)

@@ -5,6 +5,7 @@ import subprocess
 
 import cluster
 from cluster import BIN, Scenario, eventually
+from installed_settings import COPIES
 from processes import DEADLINE
 
 
@@ -200,9 +201,10 @@ class Recover(Scenario):
 
         def blocks():
             return sum(int(slot["blocks"]) for slot in system.leader().rpc.ring.status()["slots"])
-        eventually(lambda: blocks() == 6, "the dataservers have told what they have")
+        eventually(lambda: blocks() == 3 * COPIES, "the dataservers have told what they have")
         (mount.path / "deleted").unlink()
-        eventually(lambda: blocks() == 4, "the dataservers have deleted the file")
+        system.empty_trash()
+        eventually(lambda: blocks() == 2 * COPIES, "the dataservers have deleted the file")
         with open(mount.path / "grown", "a") as file:
             file.write(" since")
         (mount.path / "lost").write_text("its name is in no log that is left")

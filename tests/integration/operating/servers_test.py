@@ -35,7 +35,6 @@ class Servers(cluster.Scenario):
         self.assertLess(report.longest, STALL_MAX)
 
     def test_writes_go_on_without_a_dead_server_and_without_one_that_hangs(self):
-        self.mend("set", "--copies", 2, "--write-min", 1, self.folder)
         load = self.load()
         first, second = self.system.dataservers[:2]
         first.kill()

@@ -125,6 +125,8 @@ class Upgrade(Scenario):
                 return False
         return any(has_mark(path) for folder in ("log", "segments") for path in (server.store / folder).glob("*"))
 
+    # The stories of everything.py begin in this layout, and an older release may have no other.
+    @cluster.original_layout
     def test_host_by_host_back_again_forward_and_finished(self):
         system = self.system = self.cluster(dataservers=3, metaservers=3, start=False)
         hosts = list(zip(system.metaservers, system.dataservers))

@@ -14,9 +14,11 @@ import xmlrpc.server
 import cluster
 from cluster import BIN, Scenario, eventually
 from full_disk_test import ON_SMALL_DISK
+from installed_settings import BLOCK_SIZE, COPIES
 from processes import DEADLINE
 
 MIB = 1 << 20
+TEN_BLOCKS = 10 * BLOCK_SIZE
 
 
 class WithMend(Scenario):
@@ -35,10 +37,13 @@ class WithMend(Scenario):
             os.fsync(file.fileno())
 
     def damage(self, path, block, copy):
-        located = self.system.locate(path)
-        slot = located["holders"][(located["start"] + block) % located["slot_count"]][copy]
-        self.system.dataserver(slot).rpc.block.corrupt(str(located["data_number"]), str(block), "flip")
+        slot = self.system.holders(path, block)[copy]
+        self.system.dataserver(slot).rpc.block.corrupt(str(self.system.locate(path)["data_number"]), str(block), "flip")
         return slot
+
+    def damage_all_copies(self, path, block):
+        for copy in range(len(self.system.holders(path, block))):
+            self.damage(path, block, copy)
 
     def verdict(self):
         code, output, _ = self.mend("status")
@@ -62,6 +67,7 @@ class OneFile(WithMend):
     def setUp(self):
         self.system = self.cluster()
 
+    @cluster.original_layout
     def test_every_block_of_a_large_file_is_verified(self):
         self.write("file", os.urandom(16 * MIB))
         self.assertEqual(self.mend("verify", "/file"), (0, "/file: all 65536 copies are good\n", ""))
@@ -79,8 +85,8 @@ class OneFile(WithMend):
             for offset in (0, 1 << 30, size - 4096):
                 os.pwrite(file.fileno(), b"x" * 4096, offset)
             os.fsync(file.fileno())
-        self.assertEqual(self.mend("verify", "/image"), (0, "/image: all 48 copies are good\n", ""))
-        self.damage("/image", size // 512 - 1, 0)
+        self.assertEqual(self.mend("verify", "/image"), (0, f"/image: all {3 * COPIES} copies are good\n", ""))
+        self.damage("/image", size // BLOCK_SIZE - 1, 0)
         self.assertEqual(self.mend("heal", "/image"), (0, "/image: 1 copy repaired\n", ""))
 
     def test_no_answer_is_no_good_answer(self):
@@ -94,6 +100,7 @@ class OneFile(WithMend):
                 self.assertNotIn("good", output)
                 self.assertIn("do not answer", complaint)
 
+    @cluster.original_layout
     def test_verify_waits_for_a_slow_server(self):
         self.write("file", b"x" * 5000)
         slow = self.system.dataserver(1)
@@ -115,6 +122,7 @@ class OneFile(WithMend):
         metaserver.start()
         os.truncate(self.system.mnt / "cut", 4000)
         (self.system.mnt / "deleted").unlink()
+        self.system.empty_trash()
         self.assertEqual(self.mend("verify", "/cut")[0], 0)
         eventually(lambda: all(len(server.rpc.file.list()) == 2 for server in self.system.dataservers), "all have heard")
         self.system.mounts[0].unmount()
@@ -141,6 +149,7 @@ class OneFile(WithMend):
             return read_and_wait(DEADLINE / 2)
         return read_and_wait(DEADLINE)
 
+    @cluster.original_layout
     def test_a_read_checks_the_other_copies_of_large_blocks(self):
         for size, block_size in (("64K", 64 << 10), ("1M", MIB)):
             (self.system.mnt / size).mkdir()
@@ -183,12 +192,11 @@ class Losses(WithMend):
     def test_a_file_without_a_good_copy_is_listed_until_it_is_deleted_or_written_anew(self):
         self.system = self.cluster(options=["noauto_cache"])
         for name in ("deleted", "rewritten", "whole"):
-            self.write(name, os.urandom(5000))
+            self.write(name, os.urandom(TEN_BLOCKS - 100))
         self.wait_for(0, "All is well")
         self.assertIn("mendfs_metaserver_all_is_well 1", self.metrics())
         for name in ("deleted", "rewritten"):
-            for copy in (0, 1):
-                self.damage(f"/{name}", 4, copy)
+            self.damage_all_copies(f"/{name}", 4)
         self.assert_errno(errno.EIO, (self.system.mnt / "deleted").read_bytes)
         self.wait_for(1, "1 file cannot be read")
         self.assertEqual(self.mend("scrub", "--wait")[0], 1)
@@ -200,17 +208,15 @@ class Losses(WithMend):
         self.wait_for(1, "2 files cannot be read")
         (self.system.mnt / "deleted").unlink()
         self.assertEqual(self.damaged(), {"/rewritten": "damaged"})
-        self.write("rewritten", os.urandom(5000))
+        self.write("rewritten", os.urandom(TEN_BLOCKS - 100))
         self.assertEqual(self.damaged(), {})
         self.wait_for(0, "All is well")
 
     def test_damage_is_remembered_while_its_file_is_in_the_trash(self):
         self.system = self.cluster(dataservers=2)
-        self.assertEqual(self.mend("set", "--trash", "1h", "/")[0], 0)
         for name in ("file", "whole"):
-            self.write(name, os.urandom(5000))
-        for copy in (0, 1):
-            self.damage("/file", 4, copy)
+            self.write(name, os.urandom(TEN_BLOCKS - 100))
+        self.damage_all_copies("/file", 4)
         for name in ("file", "whole"):
             (self.system.mnt / name).unlink()
         self.assertEqual(self.mend("scrub", "--wait")[0], 1)
@@ -229,8 +235,7 @@ class Losses(WithMend):
 
     def test_a_lost_file_from_the_trash_is_not_well(self):
         self.system = self.cluster(dataservers=2)
-        self.assertEqual(self.mend("set", "--trash", "1h", "/")[0], 0)
-        self.write("file", os.urandom(5000))
+        self.write("file", os.urandom(TEN_BLOCKS - 100))
         (self.system.mnt / "file").unlink()
         self.wipe_all()
         eventually(lambda: self.mend("declare-lost", "--yes")[0] == 0, "the blocks are given up")
@@ -241,20 +246,19 @@ class Losses(WithMend):
 
     def test_a_block_that_was_written_anew_can_be_damaged_again(self):
         self.system = self.cluster(dataservers=2)
-        self.write("file", os.urandom(5120))
+        self.write("file", os.urandom(TEN_BLOCKS))
         for _ in range(2):
-            for copy in (0, 1):
-                self.damage("/file", 4, copy)
+            self.damage_all_copies("/file", 4)
             self.assertEqual(self.mend("scrub", "--wait")[0], 1)
             self.assertEqual(self.verdict(), (1, "1 file cannot be read"))
             with open(self.system.mnt / "file", "r+b", buffering=0) as file:
-                file.write(os.urandom(5120))
+                file.write(os.urandom(TEN_BLOCKS))
                 os.fsync(file.fileno())
             self.wait_for(0, "All is well")
 
     def test_a_block_without_a_good_copy_is_told_beside_one_that_was_mended(self):
         self.system = self.cluster(dataservers=2)
-        self.write("file", os.urandom(5120))
+        self.write("file", os.urandom(TEN_BLOCKS))
         for block, copy in ((2, 0), (4, 0), (4, 1), (6, 1)):
             self.damage("/file", block, copy)
         self.assertEqual(self.mend("scrub", "--wait")[0], 1)
@@ -268,37 +272,35 @@ class Losses(WithMend):
 
     def test_a_scrub_does_not_speak_for_blocks_that_a_server_lacks(self):
         self.system = self.cluster(dataservers=2)
-        self.write("file", os.urandom(5000))
+        self.write("file", os.urandom(TEN_BLOCKS - 100))
         self.wipe_all()
         code, output, _ = self.mend("scrub", "--wait")
         self.assertEqual((code, output.count("not all was checked: it is still catching up")), (1, 2), output)
 
     def test_new_damage_is_not_well_before_its_files_are_counted(self):
         self.system = self.cluster(options=["noauto_cache"])
-        self.write("file", os.urandom(5000))
+        self.write("file", os.urandom(TEN_BLOCKS - 100))
         self.wait_for(0, "All is well")
 
         def is_well_without_waiting():
             return self.system.metaserver.rpc.ring.health(0)["verdict"]["is_well"]
         eventually(is_well_without_waiting, "an unfinished count without suspects is well")
         self.wait_for(0, "All is well")  # no count runs any more
-        for copy in (0, 1):
-            self.damage("/file", 4, copy)
+        self.damage_all_copies("/file", 4)
         self.assertEqual(self.mend("scrub", "--wait")[0], 1)
         self.assertFalse(is_well_without_waiting())
 
     def test_damage_counts_before_the_metaserver_knows_the_new_size(self):
         self.system = self.cluster()
-        self.write("file", os.urandom(5120))
+        self.write("file", os.urandom(TEN_BLOCKS))
         located = self.system.locate("/file")
-        primary = self.system.dataserver(located["holders"][(located["start"] + 10) % located["slot_count"]][0])
-        primary.rpc.block.put(str(located["data_number"]), "10", os.urandom(512), located)
-        for copy in (0, 1):
-            self.damage("/file", 10, copy)
+        primary = self.system.dataserver(self.system.holders("/file", 10)[0])
+        primary.rpc.block.put(str(located["data_number"]), "10", os.urandom(BLOCK_SIZE), located)
+        self.damage_all_copies("/file", 10)
         self.assertEqual(self.mend("scrub", "--wait")[0], 1)
         self.assertEqual(self.damaged(), {"/file": "damaged"})
         self.wait_for(1, "1 file cannot be read")
-        os.truncate(self.system.mnt / "file", 512)
+        os.truncate(self.system.mnt / "file", BLOCK_SIZE)
         self.wait_for(0, "All is well")
 
     def test_lost_blocks_are_given_up_and_told_in_files(self):
@@ -327,12 +329,12 @@ class Losses(WithMend):
 
     def test_a_block_that_a_rebuild_cannot_copy_is_told_before_anybody_reads_it(self):
         self.system = self.cluster(dataservers=4, options=["noauto_cache"])
-        content = os.urandom(5000)
+        content = os.urandom(TEN_BLOCKS - 100)
         self.write("file", content)
-        located = self.system.locate("/file")
-        good = located["holders"][(located["start"] + 4) % located["slot_count"]][0]
+        good = self.system.holders("/file", 4)[0]
+        for copy in range(1, COPIES):
+            self.damage("/file", 4, copy)
         self.system.dataserver(good).kill()
-        self.damage("/file", 4, 1)
         self.assertEqual(self.mend("server", "drain", good, "--wait")[0], 0)
         self.wait_for(1, "1 file cannot be read")
         self.assertEqual(list(self.damaged()), ["/file"])
@@ -342,7 +344,7 @@ class Losses(WithMend):
 
     def test_blocks_that_no_read_would_get_are_not_called_good(self):
         self.system = self.cluster(dataservers=2, options=["noauto_cache"])
-        content = os.urandom(5000)
+        content = os.urandom(TEN_BLOCKS - 100)
         self.write("file", content)
         for directory in ("wrong", "right"):
             for server in self.system.dataservers:
@@ -372,12 +374,14 @@ class Losses(WithMend):
             self.wait_for(1, "1 file cannot be read")
             self.assertEqual(self.damaged(), {"/file": "lost"})
             self.write("file", b"anew")
+            self.system.empty_trash()  # which has the lost version
             self.wait_for(0, "All is well")
             checks = self.checks()
             self.assertGreater(checks, 0)
             self.wait_for(0, "All is well")
             self.assertEqual(self.checks(), checks, "a loss that harms no file is no reason to walk")
 
+    @cluster.original_layout
     def test_a_simulated_loss_is_the_real_one(self):
         self.system = self.cluster(dataservers=4)
         (self.system.mnt / "unused").mkdir()
@@ -397,6 +401,7 @@ class Losses(WithMend):
         self.system.restart_servers()
         self.wait_for(0, "All is well")
 
+    @cluster.original_layout
     def test_a_full_disk_is_not_well(self):
         probe = subprocess.run([*ON_SMALL_DISK, "1m", "/tmp", "true"], capture_output=True, text=True)
         if probe.returncode != 0:
@@ -430,14 +435,15 @@ class Events(WithMend):
         self.system = self.cluster(dataservers=2)
         (self.system.mnt / "lab").mkdir()
         for name in ("data", "gone", "anew"):
-            self.write(f"lab/{name}", os.urandom(8192))
+            self.write(f"lab/{name}", os.urandom(16 * BLOCK_SIZE))
         self.assertEqual(self.mend("snapshot", "create", "/lab", "monday")[0], 0)
         eventually((self.system.mnt / "lab/.snap/monday").exists, "the snapshot is shown")
         with open(self.system.mnt / "lab/data", "r+b", buffering=0) as file:
-            file.write(os.urandom(4096))
+            file.write(os.urandom(8 * BLOCK_SIZE))
             os.fsync(file.fileno())
         (self.system.mnt / "lab/gone").unlink()
         self.write("lab/anew", b"other bytes")
+        self.system.empty_trash()
         for name, block in (("data", 1), ("data", 12), ("gone", 5), ("anew", 0)):
             located = self.system.locate(f"/lab/.snap/monday/{name}")
             number = (located["layers"] or [located])[-1]["data_number"]

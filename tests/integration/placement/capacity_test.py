@@ -15,6 +15,7 @@ class Capacity(Machines):
     def start(self, disks):
         super().start(disks)
         self.use_large_blocks()
+        self.mend("set", "--copies", 2, "/")  # With three copies on three hosts, the metaserver has no disks to choose.
 
     def df(self):
         """MiB: used, available."""

@@ -15,6 +15,7 @@ PAIRS = [(host, size) for host in ("h1", "h2", "h3") for size in (150, 600)]
 SHARED = "Copies of some blocks share a host"
 
 
+@cluster.original_layout
 class FailureDomains(Machines):
     def sharing_metric(self):
         with urllib.request.urlopen(f"http://127.0.0.1:{self.system.metaserver.port}/metrics", timeout=DEADLINE) as page:

@@ -9,6 +9,7 @@ WIDTH = 8  # columns of a ring, at most
 SIZE = 64 << 10
 
 
+@cluster.original_layout
 class ManyServers(Machines):
     def written_to(self):
         """Of each dataserver, how many writes it has been sent."""

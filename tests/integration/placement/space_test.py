@@ -23,8 +23,6 @@ class Space(Machines):
         self.mnt = self.system.mount().path
         self.system.until_writable()
         self.file_count = 0
-        self.mend("set", "--block-size", "4K", "--stripe", "4M", "--audit", "off", "--trash", "24h", "--copies", "3",
-                  "--write-min", "2", "/")
         self.wait_until_well()
         self.capacity = eventually(lambda: shutil.disk_usage(self.mnt).total, "df knows the disks")
 

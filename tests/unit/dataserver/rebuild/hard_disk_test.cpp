@@ -17,7 +17,7 @@ struct LargeRebuild {
   LargeRebuild() {
     attach_rebuild(ring);
     REQUIRE(ring.become_ready());
-    const std::string bytes(kBlocksInRun * kBlock, 'x');
+    const std::string bytes(kBlocksInRun * test_block_size(), 'x');
     for (std::uint64_t run = 0; run < kRuns; ++run) REQUIRE(ring.write(10, 3 * run * kBlocksInRun, bytes).ok());
     wipe(ring, 1);
     ring.start(1, false);

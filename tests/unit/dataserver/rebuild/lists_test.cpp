@@ -40,7 +40,7 @@ TEST_CASE("a holder that was away takes over what was written, cut and deleted s
   REQUIRE(ring.write(10, 0, content(99, 0)).ok());
   REQUIRE(ring.write(20, 3, content(20, 3)).ok());
   CutList cuts;
-  cuts.add({1, kBlock});
+  cuts.add({1, test_block_size()});
   REQUIRE(sim::run(ring.world, ring.server(0).replica->record_cuts({{11, cuts, false}, {12, {}, true}})).ok());
   if (is_killed) ring.start(1);
   if (is_killed) REQUIRE(ring.become_ready());
@@ -66,9 +66,9 @@ void leave_unacknowledged(Ring& ring, BlockIndex block) {
   run.header.copy = 1;
   run.header.version = {source.newest(kRange).term, source.newest(kRange).count + 1};
   run.header.writer = {{8, 8}, 1};
-  run.header.last_size = kBlock;
+  run.header.last_size = test_block_size();
   run.data = Buffer::copy_of(bytes_of(content(66, block)));
-  run.digests = digests_of(run.data, kBlock);
+  run.digests = digests_of(run.data, test_block_size());
   REQUIRE(ring.server(1).store->append({&run, 1}, store::SpaceUse::Copies).ok());
 }
 

@@ -36,8 +36,8 @@ inline void wipe(Ring& ring, Slot slot) {
 /// Content of a block that only this block has.
 inline std::string content(InodeNumber inode, BlockIndex block) {
   std::string text = std::to_string(inode) + "/" + std::to_string(block) + " ";
-  while (text.size() < kBlock) text += text;
-  return text.substr(0, kBlock);
+  while (text.size() < test_block_size()) text += text;
+  return text.substr(0, test_block_size());
 }
 
 inline void write_files(Ring& ring, InodeNumber file_count, BlockIndex block_count) {

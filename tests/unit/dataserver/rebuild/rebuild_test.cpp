@@ -55,7 +55,7 @@ TEST_CASE("a dataserver says that a range is complete only when a restart would 
 
 /// As a client does for fallocate: `count` blocks of zeros of the primary of `first`.
 void punch(Ring& ring, InodeNumber inode, BlockIndex first, std::uint32_t count) {
-  WriteRequest request = ring.write_request(ring.file(inode), first, std::string(kBlock, 'x'));
+  WriteRequest request = ring.write_request(ring.file(inode), first, std::string(test_block_size(), 'x'));
   WritePart& hole = request.parts.front();
   hole.kind = RunKind::Hole;
   hole.blocks.count = count;
@@ -341,10 +341,10 @@ TEST_CASE("servers that all lost power say what they had kept of it", "[rebuild]
   Ring ring;
   attach_rebuild(ring);
   REQUIRE(ring.become_ready());
-  const Result<WriteReply> old_write = ring.write(5, 0, filled(kBlock, 'a'));
+  const Result<WriteReply> old_write = ring.write(5, 0, filled(test_block_size(), 'a'));
   REQUIRE(old_write.ok());
   ring.world.run_for(timing::kDataSyncEvery);
-  const Result<WriteReply> new_write = ring.write(5, 3, filled(kBlock, 'b'));
+  const Result<WriteReply> new_write = ring.write(5, 3, filled(test_block_size(), 'b'));
   REQUIRE(new_write.ok());
   for (Slot slot : {0u, 1u}) ring.cut_power(slot);
   for (Slot slot : {0u, 1u}) ring.start(slot);

@@ -14,8 +14,8 @@ const SessionId kOther{8, 8};
 struct Writes {
   explicit Writes(Ring& of) : ring(of) { REQUIRE(ring.become_ready()); }
 
-  WriteReply write(char with, const SessionId& session = kSession, std::uint32_t size = kBlock, bool retry = false,
-                   std::uint64_t sequence = 0) {
+  WriteReply write(char with, const SessionId& session = kSession, std::uint32_t size = test_block_size(),
+                   bool retry = false, std::uint64_t sequence = 0) {
     const std::string bytes = filled(size, with);
     WriteRequest request = ring.write_request(ring.file(kFile), 0, bytes);
     request.id.session = session;
@@ -33,7 +33,7 @@ struct Writes {
     REQUIRE_FALSE(next.version.is_zero());
     return next;
   }
-  DirectWriteRequest direct(char with, const PromisedVersion& promise, std::uint32_t size = kBlock) {
+  DirectWriteRequest direct(char with, const PromisedVersion& promise, std::uint32_t size = test_block_size()) {
     WriteRequest write = ring.write_request(ring.file(kFile), 0, filled(size, with));
     DirectWriteRequest request;
     request.id = write.id;
@@ -42,7 +42,8 @@ struct Writes {
     return request;
   }
   /// Whether the server has taken it.
-  std::optional<DirectWriteReply> send(Slot to, DirectWriteRequest request, char with, std::uint32_t size = kBlock) {
+  std::optional<DirectWriteReply> send(Slot to, DirectWriteRequest request, char with,
+                                       std::uint32_t size = test_block_size()) {
     std::vector<Buffer> data;
     data.push_back(Buffer::copy_of(bytes_of(filled(size, with))));
     auto answer = sim::run(ring.world, ring.channel(to).call(std::move(request), std::move(data), ring.soon()));
@@ -58,14 +59,14 @@ struct Writes {
       const Result<BlockRead> read = ring.read(slot, kFile, 0);
       REQUIRE(read.ok());
       CAPTURE(slot);
-      CHECK(read->bytes == filled(kBlock, with));
+      CHECK(read->bytes == filled(test_block_size(), with));
     }
     CHECK(ring.read(0, kFile, 0)->version == ring.read(1, kFile, 0)->version);
   }
   bool is_committed(Version version, Duration limit = 20s) {
     // It is remembered with the next thing that is written.
     ring.world.run_for(limit);
-    REQUIRE(ring.write(kFile + 1, 0, filled(kBlock, 'x')).ok());
+    REQUIRE(ring.write(kFile + 1, 0, filled(test_block_size(), 'x')).ok());
     return ring.world.run_until([&] { return ring.server(0).store->watermark(Range{0}) >= version; }, limit);
   }
 
@@ -81,7 +82,7 @@ TEST_CASE("a write under a promised version is stored by each holder for itself"
   const DirectWriteRequest request = writes.direct('b', promise);
   const auto first = writes.send(0, request, 'b');
   REQUIRE(first);
-  CHECK(ring.read(1, kFile, 0)->bytes == filled(kBlock, 'a'));
+  CHECK(ring.read(1, kFile, 0)->bytes == filled(test_block_size(), 'a'));
   CHECK(writes.send(1, request, 'b'));
   writes.check('b');
   CHECK(ring.read(0, kFile, 0)->version == promise.version);
@@ -110,17 +111,17 @@ TEST_CASE("a promise ends with any other write, and the copies agree on that one
   REQUIRE(writes.send(1, request, 'b'));
   writes.write('c', kOther, 100);
   CHECK_FALSE(writes.send(0, request, 'b'));
-  CHECK(ring.read(1, kFile, 0)->bytes == filled(100, 'c') + filled(kBlock - 100, 'a'));
+  CHECK(ring.read(1, kFile, 0)->bytes == filled(100, 'c') + filled(test_block_size() - 100, 'a'));
 
   SECTION("sent as an ordinary write it comes after the other one") {
-    writes.write('b', kSession, kBlock, false, request.id.sequence);
+    writes.write('b', kSession, test_block_size(), false, request.id.sequence);
     writes.check('b');
   }
   SECTION("a primary that has lost its memory does not take the copy for the write") {
     ring.kill(0);
     ring.start(0);
     REQUIRE(ring.become_ready());
-    writes.write('b', kSession, kBlock, true, request.id.sequence);
+    writes.write('b', kSession, test_block_size(), true, request.id.sequence);
     writes.check('b');
   }
 }
@@ -133,7 +134,7 @@ TEST_CASE("what only the primary has is forwarded", "[direct_write]") {
   REQUIRE(writes.send(0, request, 'b'));
   SECTION("when the client says no more") {}
   SECTION("when the client asks for it") {
-    const WriteReply reply = writes.write('b', kSession, kBlock, true, request.id.sequence);
+    const WriteReply reply = writes.write('b', kSession, test_block_size(), true, request.id.sequence);
     CHECK(reply.version == promise.version);
     CHECK(reply.holders.size() == 2);
     writes.check('b');
@@ -177,7 +178,7 @@ TEST_CASE("what the primary has no room for is the same on both copies in the en
   while (disk.space()->free_bytes > store::StoreOptions().reserve_size + large.size())
     REQUIRE(ring.write(kFile + 1, 0, large).ok());
   const PromisedVersion promise = writes.promise();
-  for (const std::string& next : {large, filled(kBlock, 'x')})
+  for (const std::string& next : {large, filled(test_block_size(), 'x')})
     while (ring.write(kFile + 1, 0, next).ok()) continue;
   const DirectWriteRequest request = writes.direct('b', promise);
   CHECK_FALSE(writes.send(0, request, 'b'));
@@ -191,7 +192,7 @@ TEST_CASE("what comes late under a version taken back is fetched too, whoever re
   Ring ring;
   Writes writes(ring);
   const PromisedVersion promise = writes.promise();
-  const std::string other = filled(kBlock, 'o');
+  const std::string other = filled(test_block_size(), 'o');
   REQUIRE(ring.write(kFile, 3, other).ok());
   ring.world.run_for(timing::kPromiseUsed);
   ring.kill(1);
@@ -264,7 +265,7 @@ struct FirstWrite {
       const Result<BlockRead> read = writes.ring.read(slot, kFile, 0);
       REQUIRE(read.ok());
       CAPTURE(slot);
-      CHECK(read->bytes == begin + std::string(kBlock - begin.size(), '\0'));
+      CHECK(read->bytes == begin + std::string(test_block_size() - begin.size(), '\0'));
     }
     CHECK(writes.ring.read(0, kFile, 0)->version == writes.ring.read(1, kFile, 0)->version);
   }

@@ -10,8 +10,8 @@ namespace {
 
 constexpr InodeNumber kFile = 5;
 constexpr Range kRange{0};
-const std::string kOld = filled(kBlock, 'o');
-const std::string kNew = filled(kBlock, 'n');
+std::string old_block() { return filled(test_block_size(), 'o'); }
+std::string new_block() { return filled(test_block_size(), 'n'); }
 
 void check_copy(Ring& ring, Slot slot, const std::string& bytes, BlockIndex block = 0) {
   const Result<BlockRead> read = ring.read(slot, kFile, block);
@@ -29,9 +29,9 @@ Run unacknowledged(const Layout& layout, Version version) {
   run.header.blocks = {0, layout.slot_count, 1};
   run.header.version = version;
   run.header.writer = {{9, 9}, 1};
-  run.header.last_size = kBlock;
-  run.data = Buffer::copy_of(bytes_of(kNew));
-  run.digests = digests_of(run.data, kBlock);
+  run.header.last_size = test_block_size();
+  run.data = Buffer::copy_of(bytes_of(new_block()));
+  run.digests = digests_of(run.data, test_block_size());
   return run;
 }
 
@@ -40,10 +40,10 @@ Run unacknowledged(const Layout& layout, Version version) {
 TEST_CASE("writes go on without a holder that has left the list", "[lists]") {
   Ring ring;
   REQUIRE(ring.become_ready());
-  REQUIRE(ring.write(kFile, 0, kOld).ok());
+  REQUIRE(ring.write(kFile, 0, old_block()).ok());
   ring.kill(1);
-  const WriteRequest request = ring.write_request(ring.file(kFile), 0, kNew);
-  const SentWrite waiting(ring, request, kNew);
+  const WriteRequest request = ring.write_request(ring.file(kFile), 0, new_block());
+  const SentWrite waiting(ring, request, new_block());
   ring.world.run_for(3s);
   CHECK_FALSE(waiting.answer.has_value());
   ring.change(kRange, {0});
@@ -52,34 +52,34 @@ TEST_CASE("writes go on without a holder that has left the list", "[lists]") {
   CHECK(waiting.answer->code() == ErrorCode::Unavailable);
   WriteRequest again = request;
   again.retry = true;
-  const Result<WriteReply> written = ring.write_until_done(again, kNew);
+  const Result<WriteReply> written = ring.write_until_done(again, new_block());
   REQUIRE(written.ok());
   CHECK(written->holders.size() == 1);
-  check_copy(ring, 0, kNew);
+  check_copy(ring, 0, new_block());
   // It was stored under the list before, and is not written again.
   CHECK(written->version < Version{ring.lists.find(kRange)->number, 0});
-  CHECK(ring.write(kFile, 0, kOld)->version > Version{ring.lists.find(kRange)->number, 0});
+  CHECK(ring.write(kFile, 0, old_block())->version > Version{ring.lists.find(kRange)->number, 0});
 }
 
 TEST_CASE("another holder goes on as the primary, with all that was written", "[lists]") {
   Ring ring;
   REQUIRE(ring.become_ready());
-  REQUIRE(ring.write(kFile, 0, kOld).ok());
+  REQUIRE(ring.write(kFile, 0, old_block()).ok());
   ring.kill(0);
   ring.change(kRange, {1});
   ring.tell_all();
-  check_copy(ring, 1, kOld);
+  check_copy(ring, 1, old_block());
   const Result<WriteReply> written = ring.write_until_done(ring.write_request(ring.file(kFile), 0, "x", 7), "x");
   REQUIRE(written.ok());
-  check_copy(ring, 1, filled(7, 'o') + "x" + filled(kBlock - 8, 'o'));
+  check_copy(ring, 1, filled(7, 'o') + "x" + filled(test_block_size() - 8, 'o'));
   CHECK(ring.server(1).replica->status().takes_writes);
 }
 
 TEST_CASE("a primary that has not heard that it is none any more acknowledges nothing", "[lists]") {
   Ring ring;
   REQUIRE(ring.become_ready());
-  REQUIRE(ring.write(kFile, 0, kOld).ok());
-  const WriteRequest late = ring.write_request(ring.file(kFile), 0, kNew);
+  REQUIRE(ring.write(kFile, 0, old_block()).ok());
+  const WriteRequest late = ring.write_request(ring.file(kFile), 0, new_block());
   SECTION("the other holder has heard of its list") {
     ring.change(kRange, {1});
     ring.tell(1);
@@ -88,17 +88,17 @@ TEST_CASE("a primary that has not heard that it is none any more acknowledges no
     ring.change(kRange, {1, 0});
     ring.tell(1);
     // It takes no write before it has shaken hands, and the old primary does not answer that before it has heard.
-    WriteRequest early = ring.write_request(ring.file(kFile), 0, kOld);
-    CHECK(sim::run(ring.world, ring.send(early, kOld, ring.soon())).code() == ErrorCode::Unavailable);
+    WriteRequest early = ring.write_request(ring.file(kFile), 0, old_block());
+    CHECK(sim::run(ring.world, ring.send(early, old_block(), ring.soon())).code() == ErrorCode::Unavailable);
   }
   std::optional<Result<Answer<WriteRequest>>> answer;
   Scope scope;
   std::vector<Buffer> data;
-  data.push_back(Buffer::copy_of(bytes_of(kNew)));
+  data.push_back(Buffer::copy_of(bytes_of(new_block())));
   scope.spawn(sim::detail::keep_result(ring.channel(0).call(late, std::move(data), ring.soon()), &answer));
   ring.world.run_for(5s);
   CHECK_FALSE(answer.has_value());
-  check_copy(ring, 1, kOld);
+  check_copy(ring, 1, old_block());
   ring.tell_all();
   REQUIRE(ring.world.run_until([&] { return answer.has_value(); }));
   CHECK(answer->code() == ErrorCode::Unavailable);
@@ -122,24 +122,24 @@ TEST_CASE("writes go on as soon as the other holder has heard of a new list", "[
 TEST_CASE("a new list has nobody send what the others have, though it was not synced yet", "[lists]") {
   Ring ring;
   REQUIRE(ring.become_ready());
-  REQUIRE(ring.write(kFile, 0, kOld).ok());
+  REQUIRE(ring.write(kFile, 0, old_block()).ok());
   const store::Position before = ring.server(1).store->position();
   REQUIRE(ring.server(1).store->durable() < before);
   ring.change(kRange, {0, 1});
   ring.tell_all();
   REQUIRE(ring.become_ready());
   CHECK(ring.server(1).store->position() == before);
-  REQUIRE(ring.write(kFile, 0, kNew).ok());
-  check_copy(ring, 1, kNew);
+  REQUIRE(ring.write(kFile, 0, new_block()).ok());
+  check_copy(ring, 1, new_block());
 }
 
 TEST_CASE("whoever does not know the sender's lists may have been taken off one, and says nothing", "[lists]") {
   Ring ring;
   REQUIRE(ring.become_ready());
-  REQUIRE(ring.write(kFile, 0, kOld).ok());
+  REQUIRE(ring.write(kFile, 0, old_block()).ok());
   ring.change(kRange, {0});
   CHECK(ring.read(1, kFile, 0).code() == ErrorCode::Unavailable);
-  CHECK(ring.write(kFile, 0, kNew).code() == ErrorCode::Unavailable);
+  CHECK(ring.write(kFile, 0, new_block()).code() == ErrorCode::Unavailable);
   const std::uint64_t lists = ring.lists.newest();
   Caller primary;
   primary.role = Role::Dataserver;
@@ -169,36 +169,36 @@ TEST_CASE("a direct write counts only if its client knows the present holders", 
   ring.change(kRange, {0, 1});
   ring.tell_all();
   REQUIRE(ring.become_ready());
-  REQUIRE(durable(kOld).ok());
-  const PromisedVersion promise = durable(kOld)->reply.next;
+  REQUIRE(durable(old_block()).ok());
+  const PromisedVersion promise = durable(old_block())->reply.next;
   REQUIRE_FALSE(promise.version.is_zero());
   for (const FileRef& file : {before, ring.file(kFile)}) {
-    const WriteRequest write = ring.write_request(file, 0, kNew);
+    const WriteRequest write = ring.write_request(file, 0, new_block());
     DirectWriteRequest request;
     request.id = write.id;
     request.file = file;
     request.ranges.push_back({kRange, promise, write.parts});
     for (const Slot slot : {0u, 1u}) {
       std::vector<Buffer> data;
-      data.push_back(Buffer::copy_of(bytes_of(kNew)));
+      data.push_back(Buffer::copy_of(bytes_of(new_block())));
       const auto answer = sim::run(ring.world, ring.channel(slot).call(request, std::move(data), ring.soon()));
       REQUIRE(answer.ok());
       CHECK(answer->reply.stored.size() == (file.lists == before.lists ? 0 : 1));
     }
   }
-  for (const Slot slot : {0u, 1u}) check_copy(ring, slot, kNew);
+  for (const Slot slot : {0u, 1u}) check_copy(ring, slot, new_block());
 }
 
 TEST_CASE("where writes go on without a holder, clients read only while the metaserver is heard of", "[lists]") {
   Ring ring;
   REQUIRE(ring.become_ready());
-  REQUIRE(ring.write(kFile, 0, kOld).ok());
+  REQUIRE(ring.write(kFile, 0, old_block()).ok());
   const auto heard_before = [&](Duration ago) {
     for (const Slot slot : {0u, 1u})
       ring.server(slot).replica->grant_writes_until(ring.world.now() - ago + timing::kWriteGrant);
   };
   heard_before(timing::kReadGrant);
-  check_copy(ring, 0, kOld);
+  check_copy(ring, 0, old_block());
   // It may have been taken off the list while it was away.
   ring.server(1).replica->grant_writes_until(Time::min());
   CHECK(ring.read(1, kFile, 0)->state == BlockState::Unknown);
@@ -206,14 +206,14 @@ TEST_CASE("where writes go on without a holder, clients read only while the meta
   ring.tell_all();
   for (const Slot slot : {0u, 1u}) CHECK(ring.read(slot, kFile, 0)->state == BlockState::Unknown);
   heard_before(timing::kReadGrant - 1s);
-  for (const Slot slot : {0u, 1u}) check_copy(ring, slot, kOld);
+  for (const Slot slot : {0u, 1u}) check_copy(ring, slot, old_block());
 }
 
 TEST_CASE("what a holder has that was away, and nobody was told of, is never seen", "[lists]") {
   Ring ring(3, 1, 3);
   REQUIRE(ring.become_ready());
   bool is_written = false;
-  SECTION("of a block that was written") { is_written = ring.write(kFile, 0, kOld).ok(); }
+  SECTION("of a block that was written") { is_written = ring.write(kFile, 0, old_block()).ok(); }
   SECTION("of a block that never was") {}
   const Run stray = unacknowledged(ring.file(kFile).layout, {ring.server(0).store->superblock().term_confirmed, 99});
   REQUIRE(ring.server(0).store->append(std::span(&stray, 1), store::SpaceUse::Normal).ok());
@@ -230,7 +230,7 @@ TEST_CASE("what a holder has that was away, and nobody was told of, is never see
   const auto check = [&](Slot slot) {
     const Result<BlockRead> read = ring.read(slot, kFile, 0);
     REQUIRE(read.ok());
-    if (is_written) CHECK(read->bytes == kOld);
+    if (is_written) CHECK(read->bytes == old_block());
     if (!is_written) CHECK((read->state == BlockState::Absent || read->state == BlockState::Hole));
   };
   for (const Slot slot : {1u, 2u}) check(slot);
@@ -255,7 +255,7 @@ TEST_CASE("what a new primary finds at one holder, and nobody was told of, comes
   const Slot has_it = GENERATE(1u, 2u);
   Ring ring(3, 1, 3);
   REQUIRE(ring.become_ready());
-  REQUIRE(ring.write(kFile, 0, kOld).ok());
+  REQUIRE(ring.write(kFile, 0, old_block()).ok());
   const Run stray = unacknowledged(ring.file(kFile).layout, {ring.server(0).store->superblock().term_confirmed, 99});
   REQUIRE(ring.server(has_it).store->append(std::span(&stray, 1), store::SpaceUse::Copies).ok());
   // It hears of the list last: the primary is done with the other one by then.
@@ -271,7 +271,7 @@ TEST_CASE("what a new primary finds at one holder, and nobody was told of, comes
 TEST_CASE("a listing says of its server what was true when it began", "[lists]") {
   Ring ring;
   REQUIRE(ring.become_ready());
-  REQUIRE(ring.write(kFile, 0, kOld).ok());
+  REQUIRE(ring.write(kFile, 0, old_block()).ok());
   // Behind, and with nothing in memory: the listing waits for the disk.
   REQUIRE(sim::run(ring.world, ring.server(1).store->sync()).ok());
   ring.cut_power(1);
@@ -308,7 +308,7 @@ TEST_CASE("a listing says of its server what was true when it began", "[lists]")
 TEST_CASE("a block that is lost stays so when it is written anew", "[lists]") {
   Ring ring(3, 1, 3);
   REQUIRE(ring.become_ready());
-  REQUIRE(ring.write(kFile, 0, kOld).ok());
+  REQUIRE(ring.write(kFile, 0, old_block()).ok());
   for (const Slot slot : {1u, 2u})
     REQUIRE(sim::run(ring.world, ring.server(slot).store->damage(kFile, {0, 3, 1}, store::DamageMode::Flip, 1)).ok());
   const Run stray = unacknowledged(ring.file(kFile).layout, {ring.server(0).store->superblock().term_confirmed, 99});
@@ -337,7 +337,7 @@ TEST_CASE("whatever becomes of the lists, no acknowledged write is lost or undon
     sim::SimRandom& random = ring.world.random();
     REQUIRE(ring.become_ready());
     std::vector<Slot> holders = ring.lists.find(kRange)->slots();
-    std::string expected(kBlock, '\0');
+    std::string expected(test_block_size(), '\0');
     for (std::uint32_t i = 0; i < 40; ++i) {
       // The holders change places, or one of them restarts; each server hears of it in its own time.
       if (random.one_in(3)) {
@@ -353,7 +353,7 @@ TEST_CASE("whatever becomes of the lists, no acknowledged write is lost or undon
       }
       // A part of a block, so that whoever merges with something old is found out.
       const std::string bytes = filled(random.between(1, 40), static_cast<char>('a' + i % 26));
-      const auto begin = static_cast<std::uint32_t>(random.below(kBlock - bytes.size()));
+      const auto begin = static_cast<std::uint32_t>(random.below(test_block_size() - bytes.size()));
       WriteRequest request = ring.write_request(ring.file(kFile), 0, bytes, begin);
       request.answered_below = request.id.sequence;
       // It may be sent twice, and the first one arrive late.
@@ -379,7 +379,7 @@ TEST_CASE("whatever becomes of the lists, no acknowledged write is lost or undon
 TEST_CASE("a server that has left one list still answers for the other ranges of a read", "[lists]") {
   Ring ring;
   REQUIRE(ring.become_ready());
-  for (const BlockIndex block : {0U, 1U}) REQUIRE(ring.write(kFile, block, kOld).ok());
+  for (const BlockIndex block : {0U, 1U}) REQUIRE(ring.write(kFile, block, old_block()).ok());
   ReadRequest request{ring.file(kFile), {{ReadMode::Data, {0, 3, 1}}, {ReadMode::Data, {1, 3, 1}}}};
   ring.change(kRange, {0});
   ring.tell_all();

@@ -25,7 +25,7 @@ DataPlace place_at(Ring& ring, Slot slot) { return ring.server(slot).store->cuts
 TEST_CASE("whoever asks for a number that was moved is sent to the file's inode", "[replica]") {
   Ring ring;
   REQUIRE(ring.become_ready());
-  const std::string bytes = filled(kBlock, 'a');
+  const std::string bytes = filled(test_block_size(), 'a');
   WriteRequest synced = ring.write_request(ring.file(kFile), 0, bytes);
   synced.durable = true;
   const auto written = sim::run(ring.world, ring.send(std::move(synced), bytes, ring.soon()));
@@ -63,7 +63,7 @@ TEST_CASE("a file that is moved while somebody asks where it has data does not l
   REQUIRE(ring.become_ready());
   std::size_t stale_count = 0;
   for (InodeNumber inode = 100; inode < 200; ++inode) {
-    REQUIRE(ring.write(inode, 0, filled(kBlock, 'a')).ok());
+    REQUIRE(ring.write(inode, 0, filled(test_block_size(), 'a')).ok());
     std::optional<Result<Answer<MapRequest>>> answer;
     Scope scope;
     MapRequest request{ring.file(inode), 0};
@@ -87,7 +87,7 @@ TEST_CASE("a file that is moved while somebody asks where it has data does not l
 TEST_CASE("another holder learns where the bytes of a file are now", "[replica]") {
   Ring ring;
   REQUIRE(ring.become_ready());
-  REQUIRE(ring.write(kFile, 0, filled(kBlock, 'a')).ok());
+  REQUIRE(ring.write(kFile, 0, filled(test_block_size(), 'a')).ok());
   record_move(ring, 0);
   SECTION("when it fetches all there is") {
     // Before, it has heard of the deletion alone.
@@ -109,7 +109,7 @@ TEST_CASE("another holder learns where the bytes of a file are now", "[replica]"
 TEST_CASE("nothing is written anew of a file that is gone", "[replica]") {
   Ring ring;
   REQUIRE(ring.become_ready());
-  const std::string bytes = filled(kBlock, 'a');
+  const std::string bytes = filled(test_block_size(), 'a');
   REQUIRE(ring.write(kFile, 0, bytes).ok());
   RunSummary newer;
   newer.header = sim::run(ring.world, ring.server(0).store->fetch(kFile, BlockRun{0, 3, 1}))->runs.front().header;

@@ -10,7 +10,7 @@ namespace mendfs::test {
 TEST_CASE("each holder says where data is", "[replica]") {
   Ring ring;
   REQUIRE(ring.become_ready());
-  REQUIRE(ring.write(100, 3, filled(2 * kBlock, 'a')).ok());
+  REQUIRE(ring.write(100, 3, filled(2 * test_block_size(), 'a')).ok());
   const auto ask = [&ring](Slot slot) {
     MapRequest request{ring.file(100), 0};
     Result<Answer<MapRequest>> answer =
@@ -31,19 +31,19 @@ TEST_CASE("each holder says where data is", "[replica]") {
 TEST_CASE("a store without a free byte serves a file whose truncation it cannot record", "[replica]") {
   Ring ring;
   REQUIRE(ring.become_ready());
-  REQUIRE(ring.write(5, 0, filled(3 * kBlock, 'a')).ok());
+  REQUIRE(ring.write(5, 0, filled(3 * test_block_size(), 'a')).ok());
   ring.process(0).disk().set_capacity(0);
-  const std::string expected = filled(kBlock + 10, 'a') + std::string(kBlock - 10, '\0');
+  const std::string expected = filled(test_block_size() + 10, 'a') + std::string(test_block_size() - 10, '\0');
   for (const ReadMode mode : {ReadMode::Data, ReadMode::Digest}) {
     ReadRequest read;
     read.file = ring.file(5);
-    read.file.cuts.add({1, 3 * kBlock + 10});
+    read.file.cuts.add({1, 3 * test_block_size() + 10});
     read.parts.push_back({mode, {0, 3, 3}});
     auto answer = sim::run(ring.world, ring.channel(0).call(std::move(read), std::vector<Buffer>(), ring.soon()));
     REQUIRE(answer.ok());
     CHECK(ring.server(0).store->cuts(5)->cuts.number() == 0);
     REQUIRE(answer->reply.runs.size() == 2);
-    CHECK(answer->reply.runs[0].digests == digests_of(bytes_of(expected), kBlock));
+    CHECK(answer->reply.runs[0].digests == digests_of(bytes_of(expected), test_block_size()));
     CHECK(answer->reply.runs[1].state == BlockState::Absent);
     CHECK(answer->reply.runs[1].blocks == BlockRun{6, 3, 1});
     CHECK(text_of(answer->data) == (mode == ReadMode::Data ? expected : std::string()));
@@ -53,17 +53,17 @@ TEST_CASE("a store without a free byte serves a file whose truncation it cannot 
 TEST_CASE("a store without a free byte says where the bytes are after a truncation it cannot record", "[replica]") {
   Ring ring;
   REQUIRE(ring.become_ready());
-  REQUIRE(ring.write(5, 0, filled(3 * kBlock, 'a')).ok());
+  REQUIRE(ring.write(5, 0, filled(3 * test_block_size(), 'a')).ok());
   ring.process(0).disk().set_capacity(0);
   FileRef file = ring.file(5);
-  file.cuts.add({1, 3 * kBlock + 10});
+  file.cuts.add({1, 3 * test_block_size() + 10});
 
   const Result<std::vector<std::uint64_t>> sizes = ring.server(0).replica->extents({file});
   REQUIRE(sizes.ok());
-  CHECK(sizes->front() == 3 * kBlock + 10);
-  const Result<std::uint64_t> gap = ring.server(0).replica->first_gap(file, 3 * kBlock);
+  CHECK(sizes->front() == 3 * test_block_size() + 10);
+  const Result<std::uint64_t> gap = ring.server(0).replica->first_gap(file, 3 * test_block_size());
   REQUIRE(gap.ok());
-  CHECK(*gap == 3 * kBlock + 10);
+  CHECK(*gap == 3 * test_block_size() + 10);
   auto map = sim::run(ring.world, ring.channel(0).call(MapRequest{file, 0}, std::vector<Buffer>(), ring.soon()));
   REQUIRE(map.ok());
   REQUIRE(map->reply.ranges.front().range == Range{0});
@@ -74,14 +74,14 @@ TEST_CASE("a store without a free byte says where the bytes are after a truncati
 TEST_CASE("a store without a free byte heeds a truncation that it has missed before a later one", "[replica]") {
   Ring ring;
   REQUIRE(ring.become_ready());
-  REQUIRE(ring.write(5, 0, filled(3 * kBlock, 'a')).ok());
+  REQUIRE(ring.write(5, 0, filled(3 * test_block_size(), 'a')).ok());
   FileRef file = ring.file(5);
-  file.cuts.add({2, 100 * kBlock});
-  REQUIRE(ring.server(0).replica->extents({file}).value().front() == 7 * kBlock);
+  file.cuts.add({2, 100 * test_block_size()});
+  REQUIRE(ring.server(0).replica->extents({file}).value().front() == 7 * test_block_size());
   ring.process(0).disk().set_capacity(0);
   file.cuts.add({1, 10});
   CHECK(ring.server(0).replica->extents({file}).value().front() == 10);
-  CHECK(ring.server(0).store->cuts(5)->cuts.limit_for(0) == 100 * kBlock);
+  CHECK(ring.server(0).store->cuts(5)->cuts.limit_for(0) == 100 * test_block_size());
 }
 
 }  // namespace mendfs::test

@@ -10,7 +10,7 @@ TEST_CASE("repair mends a flipped bit from the other copy, once", "[repairer]") 
   for (Slot damaged : {0u, 1u}) {
     Ring ring;
     REQUIRE(ring.become_ready());
-    REQUIRE(ring.write(5, 0, filled(3 * kBlock, 'a')).ok());
+    REQUIRE(ring.write(5, 0, filled(3 * test_block_size(), 'a')).ok());
     REQUIRE(sim::run(ring.world, ring.server(damaged).store->damage(5, {3, 3, 1}, store::DamageMode::Flip, 1)).ok());
     CHECK(ring.read(damaged, 5, 3, ReadMode::Digest)->state == BlockState::Bad);
     RepairRequest request;
@@ -22,7 +22,7 @@ TEST_CASE("repair mends a flipped bit from the other copy, once", "[repairer]") 
       CHECK(answer->reply.repaired == expected);
     }
     CHECK(ring.read(damaged, 5, 3, ReadMode::Digest)->state == BlockState::Data);
-    CHECK(ring.read(damaged, 5, 3)->bytes == filled(kBlock, 'a'));
+    CHECK(ring.read(damaged, 5, 3)->bytes == filled(test_block_size(), 'a'));
     CHECK(ring.server(damaged).replica->status().blocks_mended == 1);
     const std::vector<replication::DamageEvent> events = ring.server(damaged).replica->events().after(0, 10);
     REQUIRE(events.size() == 1);
@@ -35,12 +35,12 @@ TEST_CASE("repair mends a flipped bit from the other copy, once", "[repairer]") 
 TEST_CASE("a damaged block is mended although its file has changed since it was read", "[repairer]") {
   Ring ring;
   REQUIRE(ring.become_ready());
-  REQUIRE(ring.write(5, 0, filled(3 * kBlock, 'a')).ok());
+  REQUIRE(ring.write(5, 0, filled(3 * test_block_size(), 'a')).ok());
   REQUIRE(sim::run(ring.world, ring.server(1).store->damage(5, {3, 3, 1}, store::DamageMode::Flip, 1)).ok());
   const FileRef as_read = ring.file(5);
   CutRecord cut;
   cut.inode = 5;
-  cut.cuts.add({1, std::uint64_t{5} * kBlock});
+  cut.cuts.add({1, std::uint64_t{5} * test_block_size()});
   for (Slot slot : {0u, 1u}) REQUIRE(ring.server(slot).store->add_cuts(cut).ok());
   SECTION("before the copies are compared") {
     AuditRequest request;
@@ -61,7 +61,7 @@ TEST_CASE("a damaged block is mended although its file has changed since it was 
 TEST_CASE("a block that is bad on both copies stays bad and is not invented", "[repairer]") {
   Ring ring;
   REQUIRE(ring.become_ready());
-  REQUIRE(ring.write(5, 0, filled(kBlock, 'a')).ok());
+  REQUIRE(ring.write(5, 0, filled(test_block_size(), 'a')).ok());
   for (Slot slot : {0u, 1u})
     REQUIRE(sim::run(ring.world, ring.server(slot).store->damage(5, {0, 3, 1}, store::DamageMode::Flip, 1)).ok());
   RepairRequest request;
@@ -76,7 +76,7 @@ TEST_CASE("a block that is bad on both copies stays bad and is not invented", "[
   CHECK(ring.read(0, 5, 0, ReadMode::Digest)->state == BlockState::Bad);
   CHECK(ring.write(5, 0, filled(10, 'b'), 5).code() == ErrorCode::Io);
   // A write over the whole block heals it.
-  REQUIRE(ring.write(5, 0, filled(kBlock, 'c')).ok());
+  REQUIRE(ring.write(5, 0, filled(test_block_size(), 'c')).ok());
   CHECK(ring.read(0, 5, 0, ReadMode::Digest)->state == BlockState::Data);
 }
 

@@ -12,7 +12,7 @@ namespace mendfs::test {
 TEST_CASE("a write is on both copies when it is answered", "[replica]") {
   Ring ring;
   REQUIRE(ring.become_ready());
-  const std::string bytes = filled(3 * kBlock, 'a');
+  const std::string bytes = filled(3 * test_block_size(), 'a');
   Result<WriteReply> written = ring.write(100, 0, bytes);
   REQUIRE(written.ok());
   CHECK(written->holders.size() == 2);
@@ -21,7 +21,7 @@ TEST_CASE("a write is on both copies when it is answered", "[replica]") {
     REQUIRE(read.ok());
     CHECK(read->state == BlockState::Data);
     CHECK(read->version == written->version);
-    CHECK(read->bytes == filled(kBlock, 'a'));
+    CHECK(read->bytes == filled(test_block_size(), 'a'));
     CHECK(read->verified);
   }
   Result<BlockRead> never_written = ring.read(0, 100, 9);
@@ -33,17 +33,17 @@ TEST_CASE("a write is on both copies when it is answered", "[replica]") {
 TEST_CASE("a ring may keep three copies", "[replica]") {
   Ring ring(4, 1, 3);
   REQUIRE(ring.become_ready());
-  const Result<WriteReply> written = ring.write(100, 0, filled(kBlock, 'a'));
+  const Result<WriteReply> written = ring.write(100, 0, filled(test_block_size(), 'a'));
   REQUIRE(written.ok());
   CHECK(written->holders.size() == 3);
-  for (Slot slot : {0u, 1u, 2u}) CHECK(ring.read(slot, 100, 0)->bytes == filled(kBlock, 'a'));
+  for (Slot slot : {0u, 1u, 2u}) CHECK(ring.read(slot, 100, 0)->bytes == filled(test_block_size(), 'a'));
   CHECK(ring.read(3, 100, 0).code() == ErrorCode::Unavailable);
 
   ring.kill(2);
   ring.start(2);
   REQUIRE(ring.become_ready());
   REQUIRE(ring.write(100, 0, filled(100, 'b'), 50).ok());
-  CHECK(ring.read(2, 100, 0)->bytes == filled(50, 'a') + filled(100, 'b') + filled(kBlock - 150, 'a'));
+  CHECK(ring.read(2, 100, 0)->bytes == filled(50, 'a') + filled(100, 'b') + filled(test_block_size() - 150, 'a'));
 }
 
 TEST_CASE("a watermark stays below a write that is still to be passed on", "[replica]") {
@@ -55,9 +55,9 @@ TEST_CASE("a watermark stays below a write that is still to be passed on", "[rep
   // The first write reaches 0 and 1, and the second one only 0.
   ring.kill(2);
   ring.kill(3);
-  REQUIRE_FALSE(ring.write(100, 0, filled(kBlock, 'a')).ok());
+  REQUIRE_FALSE(ring.write(100, 0, filled(test_block_size(), 'a')).ok());
   part(0, 1);
-  REQUIRE_FALSE(ring.write(101, 0, filled(kBlock, 'b')).ok());
+  REQUIRE_FALSE(ring.write(101, 0, filled(test_block_size(), 'b')).ok());
   const Version second = ring.server(0).store->newest(Range{0});
   ring.change(Range{0}, {2, 3, 1, 0});
   ring.tell_all();
@@ -75,7 +75,7 @@ TEST_CASE("partial writes of one block never undo each other", "[replica]") {
   Ring ring;
   REQUIRE(ring.become_ready());
   std::deque<SentWrite> writes;
-  std::string expected(kBlock, '\0');
+  std::string expected(test_block_size(), '\0');
   for (std::uint32_t i = 0; i < 8; ++i) {
     const std::string piece = filled(50, static_cast<char>('a' + i));
     expected.replace(i * 60, 50, piece);
@@ -95,13 +95,13 @@ TEST_CASE("partial writes of one block never undo each other", "[replica]") {
 TEST_CASE("a write over part of its first and last block keeps the rest of both", "[replica]") {
   Ring ring;
   REQUIRE(ring.become_ready());
-  REQUIRE(ring.write(5, 0, filled(3 * kBlock, 'x')).ok());
-  REQUIRE(ring.write(5, 0, filled(2 * kBlock, 'y'), 100).ok());
-  const std::string first = filled(100, 'x') + filled(kBlock - 100, 'y');
-  const std::string last = filled(100, 'y') + filled(kBlock - 100, 'x');
+  REQUIRE(ring.write(5, 0, filled(3 * test_block_size(), 'x')).ok());
+  REQUIRE(ring.write(5, 0, filled(2 * test_block_size(), 'y'), 100).ok());
+  const std::string first = filled(100, 'x') + filled(test_block_size() - 100, 'y');
+  const std::string last = filled(100, 'y') + filled(test_block_size() - 100, 'x');
   for (Slot slot : {0u, 1u}) {
     CHECK(ring.read(slot, 5, 0)->bytes == first);
-    CHECK(ring.read(slot, 5, 3)->bytes == filled(kBlock, 'y'));
+    CHECK(ring.read(slot, 5, 3)->bytes == filled(test_block_size(), 'y'));
     CHECK(ring.read(slot, 5, 6)->bytes == last);
   }
 }
@@ -109,19 +109,19 @@ TEST_CASE("a write over part of its first and last block keeps the rest of both"
 TEST_CASE("a short block reads as filled up with zeros", "[replica]") {
   Ring ring;
   REQUIRE(ring.become_ready());
-  REQUIRE(ring.write(5, 0, filled(kBlock + 7, 'x')).ok());
-  CHECK(ring.read(1, 5, 3)->bytes == filled(7, 'x') + std::string(kBlock - 7, '\0'));
+  REQUIRE(ring.write(5, 0, filled(test_block_size() + 7, 'x')).ok());
+  CHECK(ring.read(1, 5, 3)->bytes == filled(7, 'x') + std::string(test_block_size() - 7, '\0'));
   REQUIRE(ring.write(5, 3, filled(3, 'z'), 20).ok());
   CHECK(ring.read(1, 5, 3)->bytes ==
-        filled(7, 'x') + std::string(13, '\0') + filled(3, 'z') + std::string(kBlock - 23, '\0'));
+        filled(7, 'x') + std::string(13, '\0') + filled(3, 'z') + std::string(test_block_size() - 23, '\0'));
 }
 
 TEST_CASE("a write waits for a holder that is down, and is answered when it is back", "[replica]") {
   Ring ring;
   REQUIRE(ring.become_ready());
-  REQUIRE(ring.write(5, 0, filled(kBlock, 'a')).ok());
+  REQUIRE(ring.write(5, 0, filled(test_block_size(), 'a')).ok());
   ring.kill(1);
-  const SentWrite write(ring, 5, 0, filled(kBlock, 'b'));
+  const SentWrite write(ring, 5, 0, filled(test_block_size(), 'b'));
   ring.world.run_for(12s);
   CHECK_FALSE(write.answer.has_value());
   const replication::ReplicaStatus status = ring.server(0).replica->status();
@@ -132,14 +132,14 @@ TEST_CASE("a write waits for a holder that is down, and is answered when it is b
   REQUIRE(ring.world.run_until([&] { return write.answer.has_value(); }));
   REQUIRE(write.answer->ok());
   REQUIRE(ring.become_ready());
-  CHECK(ring.read(1, 5, 0)->bytes == filled(kBlock, 'b'));
+  CHECK(ring.read(1, 5, 0)->bytes == filled(test_block_size(), 'b'));
   CHECK(ring.server(0).replica->status().writes_blocked == 0);
 }
 
 TEST_CASE("a write that arrives twice is applied once", "[replica]") {
   Ring ring;
   REQUIRE(ring.become_ready());
-  const std::string bytes = filled(kBlock, 'a');
+  const std::string bytes = filled(test_block_size(), 'a');
   WriteRequest request = ring.write_request(ring.file(5), 0, bytes);
   WriteRequest again = request;
   again.retry = true;
@@ -147,21 +147,21 @@ TEST_CASE("a write that arrives twice is applied once", "[replica]") {
   REQUIRE(first.ok());
 
   SECTION("to the same process") {
-    REQUIRE(ring.write(5, 0, filled(kBlock, 'z')).ok());
+    REQUIRE(ring.write(5, 0, filled(test_block_size(), 'z')).ok());
     Result<Answer<WriteRequest>> second = sim::run(ring.world, ring.send(again, bytes, ring.soon()));
     REQUIRE(second.ok());
     CHECK(second->reply.version == first->reply.version);
-    CHECK(ring.read(0, 5, 0)->bytes == filled(kBlock, 'z'));
+    CHECK(ring.read(0, 5, 0)->bytes == filled(test_block_size(), 'z'));
   }
   SECTION("after the primary was killed") {
-    REQUIRE(ring.write(5, 0, filled(kBlock, 'z')).ok());
+    REQUIRE(ring.write(5, 0, filled(test_block_size(), 'z')).ok());
     ring.kill(0);
     ring.start(0);
     REQUIRE(ring.become_ready());
     Result<Answer<WriteRequest>> second = sim::run(ring.world, ring.send(again, bytes, ring.soon()));
     REQUIRE(second.ok());
     CHECK(second->reply.version == first->reply.version);
-    CHECK(ring.read(0, 5, 0)->bytes == filled(kBlock, 'z'));
+    CHECK(ring.read(0, 5, 0)->bytes == filled(test_block_size(), 'z'));
   }
 }
 
@@ -169,8 +169,8 @@ TEST_CASE("a write in flight when its primary is killed ends up on both copies o
   for (std::uint64_t seed = 1; seed <= 40; ++seed) {
     Ring ring(3, seed);
     REQUIRE(ring.become_ready());
-    REQUIRE(ring.write(5, 0, filled(kBlock, 'a')).ok());
-    const std::string bytes = filled(kBlock, 'b');
+    REQUIRE(ring.write(5, 0, filled(test_block_size(), 'a')).ok());
+    const std::string bytes = filled(test_block_size(), 'b');
     WriteRequest request = ring.write_request(ring.file(5), 0, bytes);
     WriteRequest again = request;
     again.retry = true;
@@ -199,39 +199,39 @@ TEST_CASE("a fenced session's writes are refused, another's are taken", "[replic
   Ring ring;
   REQUIRE(ring.become_ready());
   ring.server(0).replica->fence(kSession);
-  CHECK(ring.write(5, 0, filled(kBlock, 'a')).code() == ErrorCode::Refused);
-  CHECK(ring.write(5, 1, filled(kBlock, 'a')).ok());
+  CHECK(ring.write(5, 0, filled(test_block_size(), 'a')).code() == ErrorCode::Refused);
+  CHECK(ring.write(5, 1, filled(test_block_size(), 'a')).ok());
 }
 
 TEST_CASE("without a grant no write is taken and reads go on", "[replica]") {
   Ring ring;
   REQUIRE(ring.become_ready());
-  REQUIRE(ring.write(5, 0, filled(kBlock, 'a')).ok());
+  REQUIRE(ring.write(5, 0, filled(test_block_size(), 'a')).ok());
   ring.server(0).replica->grant_writes_until(ring.process(0).loop().now());
-  CHECK(ring.write(5, 0, filled(kBlock, 'b')).code() == ErrorCode::Unavailable);
-  CHECK(ring.read(0, 5, 0)->bytes == filled(kBlock, 'a'));
+  CHECK(ring.write(5, 0, filled(test_block_size(), 'b')).code() == ErrorCode::Unavailable);
+  CHECK(ring.read(0, 5, 0)->bytes == filled(test_block_size(), 'a'));
 }
 
 TEST_CASE("the loop does not wait for the disk to find out where a block lies", "[replica]") {
   Ring ring;
   REQUIRE(ring.become_ready());
-  REQUIRE(ring.write(5, 0, filled(kBlock, 'x')).ok());
+  REQUIRE(ring.write(5, 0, filled(test_block_size(), 'x')).ok());
   REQUIRE(sim::run(ring.world, ring.server(1).store->flush_index()).ok());
   ring.kill(1);
   ring.start(1);
   REQUIRE(ring.become_ready());
   const std::uint64_t before = ring.process(1).kv().loads();
-  CHECK(ring.read(1, 5, 0)->bytes == filled(kBlock, 'x'));
+  CHECK(ring.read(1, 5, 0)->bytes == filled(test_block_size(), 'x'));
   const std::uint64_t after = ring.process(1).kv().loads();
   CHECK(after > before);
-  CHECK(ring.read(1, 5, 0)->bytes == filled(kBlock, 'x'));
+  CHECK(ring.read(1, 5, 0)->bytes == filled(test_block_size(), 'x'));
   CHECK(ring.process(1).kv().loads() == after);
 }
 
 TEST_CASE("cuts decide which writes are taken and what is read", "[replica]") {
   Ring ring;
   REQUIRE(ring.become_ready());
-  REQUIRE(ring.write(5, 0, filled(kBlock, 'a')).ok());
+  REQUIRE(ring.write(5, 0, filled(test_block_size(), 'a')).ok());
   FileRef cut_file = ring.file(5);
   cut_file.cuts.add({1, 10});
   const std::string bytes = filled(5, 'b');
@@ -247,7 +247,7 @@ TEST_CASE("cuts decide which writes are taken and what is read", "[replica]") {
     REQUIRE(answer.ok());
     CHECK(text_of(answer->data).substr(0, expected.size()) == expected);
   }
-  CHECK(ring.write(5, 0, filled(kBlock, 'c')).code() == ErrorCode::Stale);
+  CHECK(ring.write(5, 0, filled(test_block_size(), 'c')).code() == ErrorCode::Stale);
   CutRecord deletion;
   deletion.inode = 5;
   deletion.deleted = true;
@@ -274,8 +274,8 @@ TEST_CASE("an audit sums up what a read of the same blocks would give", "[replic
   Ring ring;
   REQUIRE(ring.become_ready());
   // Two records, each with a last block that is short, and a block never written.
-  REQUIRE(ring.write(5, 0, filled(2 * kBlock + 100, 'a')).ok());
-  REQUIRE(ring.write(5, 9, filled(kBlock + 7, 'b')).ok());
+  REQUIRE(ring.write(5, 0, filled(2 * test_block_size() + 100, 'a')).ok());
+  REQUIRE(ring.write(5, 9, filled(test_block_size() + 7, 'b')).ok());
   const CopySum sum(42);
   AuditRequest request;
   request.seed = sum.seed();
@@ -290,7 +290,7 @@ TEST_CASE("an audit sums up what a read of the same blocks would give", "[replic
   std::vector<std::uint64_t> expected;
   for (const BlockIndex block : {0, 3, 6, 9, 12}) {
     std::string bytes = ring.read(0, 5, block)->bytes;
-    REQUIRE(bytes.size() == kBlock);
+    REQUIRE(bytes.size() == test_block_size());
     expected.push_back(sum.of(bytes_of(bytes), sha256(bytes_of(bytes))));
   }
   for (Slot slot : {0u, 1u}) {
@@ -310,8 +310,8 @@ TEST_CASE("an audit sums up what a read of the same blocks would give", "[replic
 TEST_CASE("impossible writes are refused and change nothing", "[replica]") {
   Ring ring;
   REQUIRE(ring.become_ready());
-  REQUIRE(ring.write(5, 0, filled(kBlock, 'a')).ok());
-  const std::string bytes = filled(kBlock, 'b');
+  REQUIRE(ring.write(5, 0, filled(test_block_size(), 'a')).ok());
+  const std::string bytes = filled(test_block_size(), 'b');
   WriteRequest request = ring.write_request(ring.file(5), 0, bytes);
   SECTION("fewer bytes than named") {
     CHECK(sim::run(ring.world, ring.send(request, bytes.substr(1), ring.soon())).code() == ErrorCode::Malformed);
@@ -328,14 +328,14 @@ TEST_CASE("impossible writes are refused and change nothing", "[replica]") {
     request.file.layout.ring = 9;
     CHECK(sim::run(ring.world, ring.send(request, bytes, ring.soon())).code() == ErrorCode::Refused);
   }
-  CHECK(ring.read(0, 5, 0)->bytes == filled(kBlock, 'a'));
+  CHECK(ring.read(0, 5, 0)->bytes == filled(test_block_size(), 'a'));
 }
 
 TEST_CASE("a durable write survives a power cut of both holders", "[replica]") {
   for (std::uint64_t seed = 1; seed <= 5; ++seed) {
     Ring ring(3, seed);
     REQUIRE(ring.become_ready());
-    const std::string bytes = filled(4 * kBlock, 'd');
+    const std::string bytes = filled(4 * test_block_size(), 'd');
     WriteRequest request = ring.write_request(ring.file(5), 0, bytes);
     request.durable = true;
     REQUIRE(sim::run(ring.world, ring.send(std::move(request), bytes, ring.soon())).ok());
@@ -351,7 +351,7 @@ TEST_CASE("a durable write survives a power cut of both holders", "[replica]") {
 TEST_CASE("a write is refused for the copy's full disk before anything is stored", "[replica]") {
   Ring ring;
   REQUIRE(ring.become_ready());
-  REQUIRE(ring.write(5, 0, filled(kBlock, 'a')).ok());
+  REQUIRE(ring.write(5, 0, filled(test_block_size(), 'a')).ok());
   const std::uint64_t capacity = ring.process(1).disk().capacity();
   Result<DiskSpace> space = ring.process(1).disk().space();
   REQUIRE(space.ok());
@@ -360,48 +360,48 @@ TEST_CASE("a write is refused for the copy's full disk before anything is stored
   ring.process(1).disk().set_capacity(used + store::StoreOptions().reserve_size / 2);
   ring.world.run_for(1s);
   // The primary learns of it with what it forwards: that one still goes into the reserve.
-  REQUIRE(ring.write(5, 0, filled(kBlock, 'b')).ok());
-  CHECK(ring.write(5, 3, filled(kBlock, 'c')).code() == ErrorCode::NoSpace);
+  REQUIRE(ring.write(5, 0, filled(test_block_size(), 'b')).ok());
+  CHECK(ring.write(5, 3, filled(test_block_size(), 'c')).code() == ErrorCode::NoSpace);
   CHECK(ring.read(0, 5, 3)->state == BlockState::Absent);
   ring.process(1).disk().set_capacity(capacity);
-  REQUIRE(ring.world.run_until([&] { return ring.write(5, 6, filled(kBlock, 'd')).ok(); }));
-  CHECK(ring.read(1, 5, 6)->bytes == filled(kBlock, 'd'));
+  REQUIRE(ring.world.run_until([&] { return ring.write(5, 6, filled(test_block_size(), 'd')).ok(); }));
+  CHECK(ring.read(1, 5, 6)->bytes == filled(test_block_size(), 'd'));
 }
 
 TEST_CASE("a write to a copy that turns out to be full is told of it, and gets there later", "[replica]") {
   Ring ring;
   REQUIRE(ring.become_ready());
-  REQUIRE(ring.write(5, 0, filled(kBlock, 'a')).ok());
+  REQUIRE(ring.write(5, 0, filled(test_block_size(), 'a')).ok());
   sim::SimDisk& disk = ring.process(1).disk();
   const std::uint64_t capacity = disk.capacity();
   disk.set_capacity(disk.space()->total_bytes - disk.space()->free_bytes);
-  const SentWrite write(ring, 5, 0, filled(kBlock, 'b'));
+  const SentWrite write(ring, 5, 0, filled(test_block_size(), 'b'));
   ring.world.run_for(500ms);
   CHECK_FALSE(write.answer.has_value());
-  CHECK(ring.write(5, 3, filled(kBlock, 'c')).code() == ErrorCode::NoSpace);
+  CHECK(ring.write(5, 3, filled(test_block_size(), 'c')).code() == ErrorCode::NoSpace);
   REQUIRE(ring.world.run_until([&] { return write.answer.has_value(); }));
   CHECK(write.answer->code() == ErrorCode::PartlyStored);
   disk.set_capacity(capacity);
-  REQUIRE(ring.world.run_until([&] { return ring.write(5, 6, filled(kBlock, 'd')).ok(); }));
-  CHECK(ring.read(1, 5, 0)->bytes == filled(kBlock, 'b'));
+  REQUIRE(ring.world.run_until([&] { return ring.write(5, 6, filled(test_block_size(), 'd')).ok(); }));
+  CHECK(ring.read(1, 5, 0)->bytes == filled(test_block_size(), 'b'));
 }
 
 TEST_CASE("a write is refused while a copy has no room for what a restarted primary has", "[replica]") {
   Ring ring;
   REQUIRE(ring.become_ready());
-  REQUIRE(ring.write(5, 0, filled(kBlock, 'a')).ok());
+  REQUIRE(ring.write(5, 0, filled(test_block_size(), 'a')).ok());
   sim::SimDisk& disk = ring.process(1).disk();
   const std::uint64_t capacity = disk.capacity();
   disk.set_capacity(disk.space()->total_bytes - disk.space()->free_bytes);
-  const SentWrite write(ring, 5, 0, filled(kBlock, 'b'));
+  const SentWrite write(ring, 5, 0, filled(test_block_size(), 'b'));
   ring.world.run_for(500ms);
   ring.kill(0);
   ring.start(0);
   ring.world.run_for(5s);
-  CHECK(ring.write(5, 3, filled(kBlock, 'c')).code() == ErrorCode::NoSpace);
+  CHECK(ring.write(5, 3, filled(test_block_size(), 'c')).code() == ErrorCode::NoSpace);
   disk.set_capacity(capacity);
-  REQUIRE(ring.world.run_until([&] { return ring.write(5, 6, filled(kBlock, 'd')).ok(); }));
-  CHECK(ring.read(1, 5, 0)->bytes == filled(kBlock, 'b'));
+  REQUIRE(ring.world.run_until([&] { return ring.write(5, 6, filled(test_block_size(), 'd')).ok(); }));
+  CHECK(ring.read(1, 5, 0)->bytes == filled(test_block_size(), 'b'));
 }
 
 TEST_CASE("a write waits for a copy that went away while its disk was full", "[replica]") {
@@ -411,11 +411,11 @@ TEST_CASE("a write waits for a copy that went away while its disk was full", "[r
   const std::uint64_t capacity = disk.capacity();
   disk.set_capacity(disk.space()->total_bytes - disk.space()->free_bytes + store::StoreOptions().reserve_size / 2);
   ring.world.run_for(1s);
-  REQUIRE(ring.write(5, 0, filled(kBlock, 'a')).ok());
-  REQUIRE(ring.write(5, 3, filled(kBlock, 'b')).code() == ErrorCode::NoSpace);
+  REQUIRE(ring.write(5, 0, filled(test_block_size(), 'a')).ok());
+  REQUIRE(ring.write(5, 3, filled(test_block_size(), 'b')).code() == ErrorCode::NoSpace);
   ring.kill(1);
   ring.world.run_for(1s);
-  const SentWrite write(ring, 5, 3, filled(kBlock, 'c'));
+  const SentWrite write(ring, 5, 3, filled(test_block_size(), 'c'));
   ring.world.run_for(1s);
   CHECK_FALSE(write.answer.has_value());
   disk.set_capacity(capacity);
@@ -427,10 +427,10 @@ TEST_CASE("a write waits for a copy that went away while its disk was full", "[r
 TEST_CASE("a holder that comes back as an emptied store shakes hands before it is forwarded to", "[replica]") {
   Ring ring;
   REQUIRE(ring.become_ready());
-  REQUIRE(ring.write(5, 0, filled(kBlock, 'a')).ok());
+  REQUIRE(ring.write(5, 0, filled(test_block_size(), 'a')).ok());
   ring.kill(1);
   ring.process(1).wipe();
-  const SentWrite write(ring, 5, 0, filled(kBlock, 'b'));
+  const SentWrite write(ring, 5, 0, filled(test_block_size(), 'b'));
   ring.start(1, false);
   REQUIRE(ring.world.run_until([&] { return write.answer.has_value(); }));
   CHECK(write.answer->ok());

@@ -8,8 +8,8 @@ namespace mendfs::test {
 namespace {
 
 constexpr InodeNumber kFile = 5;
-const std::string kOld = filled(kBlock, 'o');
-const std::string kNew = filled(kBlock, 'n');
+std::string old_block() { return filled(test_block_size(), 'o'); }
+std::string new_block() { return filled(test_block_size(), 'n'); }
 
 /// A run of one block of a write that a primary had begun to store when it stopped.
 Run stored_part(const WriteId& writer, BlockIndex block, Version version) {
@@ -19,22 +19,22 @@ Run stored_part(const WriteId& writer, BlockIndex block, Version version) {
   run.header.blocks = {block, 3, 1};
   run.header.version = version;
   run.header.writer = writer;
-  run.header.last_size = kBlock;
-  run.data = Buffer::copy_of(bytes_of(kNew));
-  run.digests = digests_of(run.data, kBlock);
+  run.header.last_size = test_block_size();
+  run.data = Buffer::copy_of(bytes_of(new_block()));
+  run.digests = digests_of(run.data, test_block_size());
   return run;
 }
 
 /// Blocks 0 and 6, in two parts, so that they are stored as two runs.
 struct TwoBlocks {
-  explicit TwoBlocks(Ring& ring) : request(ring.write_request(ring.file(kFile), 0, kNew)) {
+  explicit TwoBlocks(Ring& ring) : request(ring.write_request(ring.file(kFile), 0, new_block())) {
     request.parts.push_back(request.parts.front());
     request.parts.back().blocks.first = 6;
   }
   Result<Answer<WriteRequest>> send(Ring& ring, bool retry) {
     WriteRequest copy = request;
     copy.retry = retry;
-    return sim::run(ring.world, ring.send(std::move(copy), kNew + kNew, ring.soon()));
+    return sim::run(ring.world, ring.send(std::move(copy), new_block() + new_block(), ring.soon()));
   }
   WriteRequest request;
 };
@@ -62,41 +62,41 @@ void restart_primary(Ring& ring) {
 TEST_CASE("a message that comes after its answer was had changes nothing", "[retries]") {
   Ring ring;
   REQUIRE(ring.become_ready());
-  WriteRequest first = ring.write_request(ring.file(kFile), 0, kOld);
-  REQUIRE(sim::run(ring.world, ring.send(first, kOld, ring.soon())).ok());
-  WriteRequest second = ring.write_request(ring.file(kFile), 0, kNew);
+  WriteRequest first = ring.write_request(ring.file(kFile), 0, old_block());
+  REQUIRE(sim::run(ring.world, ring.send(first, old_block(), ring.soon())).ok());
+  WriteRequest second = ring.write_request(ring.file(kFile), 0, new_block());
   second.answered_below = second.id.sequence;
-  REQUIRE(sim::run(ring.world, ring.send(second, kNew, ring.soon())).ok());
+  REQUIRE(sim::run(ring.world, ring.send(second, new_block(), ring.soon())).ok());
   for (bool retry : {false, true}) {
     first.retry = retry;
-    CHECK(sim::run(ring.world, ring.send(first, kOld, ring.soon())).code() == ErrorCode::Refused);
+    CHECK(sim::run(ring.world, ring.send(first, old_block(), ring.soon())).code() == ErrorCode::Refused);
   }
-  check_both_copies(ring, 0, kNew);
+  check_both_copies(ring, 0, new_block());
 }
 
 TEST_CASE("a message whose answer comes over another connection while it waits changes nothing", "[retries]") {
   Ring ring;
   REQUIRE(ring.become_ready());
-  WriteRequest first = ring.write_request(ring.file(kFile), 0, kOld);
-  WriteRequest second = ring.write_request(ring.file(kFile), 0, kNew);
+  WriteRequest first = ring.write_request(ring.file(kFile), 0, old_block());
+  WriteRequest second = ring.write_request(ring.file(kFile), 0, new_block());
   second.answered_below = second.id.sequence;
   ring.server(0).replica->grant_writes_until(ring.process(0).loop().now());
-  const SentWrite late(ring, first, kOld);
+  const SentWrite late(ring, first, old_block());
   ring.world.run_for(100ms);
   // The client has been told by now, and goes on: this one is still at its wait for a grant.
-  const SentWrite later(ring, second, kNew);
+  const SentWrite later(ring, second, new_block());
   ring.world.run_for(100ms);
   ring.server(0).replica->grant_writes_until(ring.process(0).loop().now() + 24h);
   REQUIRE(ring.world.run_until([&] { return late.answer.has_value() && later.answer.has_value(); }));
   CHECK(late.answer->code() == ErrorCode::Refused);
   CHECK(later.answer->ok());
-  check_both_copies(ring, 0, kNew);
+  check_both_copies(ring, 0, new_block());
 }
 
 TEST_CASE("a retry of a write that was torn is applied again", "[retries]") {
   Ring ring;
   REQUIRE(ring.become_ready());
-  for (BlockIndex block : {0u, 6u}) REQUIRE(ring.write(kFile, block, kOld).ok());
+  for (BlockIndex block : {0u, 6u}) REQUIRE(ring.write(kFile, block, old_block()).ok());
   TwoBlocks write(ring);
   const Version torn{1, 100};
 
@@ -115,14 +115,14 @@ TEST_CASE("a retry of a write that was torn is applied again", "[retries]") {
   const Result<Answer<WriteRequest>> retried = write.send(ring, true);
   REQUIRE(retried.ok());
   CHECK(retried->reply.version > torn);
-  check_both_copies(ring, 0, kNew);
-  check_both_copies(ring, 6, kNew);
+  check_both_copies(ring, 0, new_block());
+  check_both_copies(ring, 6, new_block());
 }
 
 TEST_CASE("a retry of a write that is damaged where it was stored is applied again", "[retries]") {
   Ring ring;
   REQUIRE(ring.become_ready());
-  for (BlockIndex block : {0u, 6u}) REQUIRE(ring.write(kFile, block, kOld).ok());
+  for (BlockIndex block : {0u, 6u}) REQUIRE(ring.write(kFile, block, old_block()).ok());
   TwoBlocks write(ring);
   for (BlockIndex block : {0u, 6u}) {
     const Run run = stored_part(write.request.id, block, {1, 100});
@@ -131,8 +131,8 @@ TEST_CASE("a retry of a write that is damaged where it was stored is applied aga
   REQUIRE(sim::run(ring.world, ring.server(0).store->damage(kFile, {6, 3, 1}, store::DamageMode::Flip, 1)).ok());
   restart_primary(ring);
   REQUIRE(write.send(ring, true).ok());
-  check_both_copies(ring, 0, kNew);
-  check_both_copies(ring, 6, kNew);
+  check_both_copies(ring, 0, new_block());
+  check_both_copies(ring, 6, new_block());
 }
 
 TEST_CASE("a retry of a write whose copy is gone from the other holder is applied again", "[retries]") {
@@ -146,7 +146,7 @@ TEST_CASE("a retry of a write whose copy is gone from the other holder is applie
   const Result<Answer<WriteRequest>> retried = write.send(ring, true);
   REQUIRE(retried.ok());
   CHECK(retried->reply.version > first->reply.version);
-  check_both_copies(ring, 6, kNew);
+  check_both_copies(ring, 6, new_block());
 }
 
 TEST_CASE("a retry of a write that is whole on all copies is answered, and is durable then", "[retries]") {
@@ -171,7 +171,7 @@ TEST_CASE("a retry of a write that is whole on all copies is answered, and is du
 TEST_CASE("a retry that meets a block written anew by a later term is applied again", "[retries]") {
   Ring ring;
   REQUIRE(ring.become_ready());
-  for (BlockIndex block : {0u, 6u}) REQUIRE(ring.write(kFile, block, kOld).ok());
+  for (BlockIndex block : {0u, 6u}) REQUIRE(ring.write(kFile, block, old_block()).ok());
   TwoBlocks write(ring);
   const Run run = stored_part(write.request.id, 0, {1, 100});
   REQUIRE(ring.server(0).store->append(std::span(&run, 1), store::SpaceUse::Normal).ok());
@@ -179,7 +179,7 @@ TEST_CASE("a retry that meets a block written anew by a later term is applied ag
   // Merged with the old block, so what the torn write had for it is in neither version.
   REQUIRE(ring.write(kFile, 6, "other", 0).ok());
   REQUIRE(write.send(ring, true).ok());
-  check_both_copies(ring, 6, kNew);
+  check_both_copies(ring, 6, new_block());
 }
 
 }  // namespace mendfs::test

@@ -16,24 +16,20 @@
 #include "protocol/block/channel.h"
 #include "protocol/block/serve.h"
 #include "tests/sim/world/world.h"
+#include "tests/unit/layouts.h"
 
 namespace mendfs::test {
 
 using namespace std::chrono_literals;
 using namespace protocol;
 
-constexpr std::uint32_t kBlock = 512;
+constexpr std::uint32_t kBlock = 512;  // in the original layout
 const SessionId kSession{7, 7};
 const ClusterId kCluster{1, 2};
 
 inline Address address_of(Slot slot) { return {"10.0.0." + std::to_string(slot + 1), 2222}; }
 
-inline Layout layout_of(std::uint32_t slot_count) {
-  Layout layout;
-  layout.ring = 1;
-  layout.slot_count = slot_count;
-  return layout;
-}
+inline Layout layout_of(std::uint32_t slot_count) { return test_layout(slot_count); }
 
 /// One dataserver: what the service around the replica does at its start, and no more.
 class DataProgram final : public ConnectionHandler {
@@ -143,12 +139,17 @@ struct BlockRead {
 
 class Ring {
  public:
-  explicit Ring(std::uint32_t slot_count = 3, std::uint64_t seed = 1, std::uint32_t copy_count = kCopyCountDefault,
+  explicit Ring(std::uint32_t slot_count = 3, std::uint64_t seed = 1, std::optional<std::uint32_t> copy_count = {},
                 Level level = kLevel)
-      : world(seed), level_(level), slot_count_(slot_count), copy_count_(copy_count) {
+      : settings(slot_count, level),
+        world(seed),
+        level_(level),
+        slot_count_(slot_count),
+        copy_count_(copy_count.value_or(settings.copy_count)) {
     std::vector<Slot> servers;
     for (Slot slot = 0; slot < slot_count; ++slot) servers.push_back(slot);
-    for (HolderList& list : first_lists(1, servers, copy_count, copy_count)) lists.update(std::move(list));
+    const std::uint32_t write_min = copy_count.value_or(settings.write_min);
+    for (HolderList& list : first_lists(1, servers, copy_count_, write_min)) lists.update(std::move(list));
     programs_.resize(slot_count);
     client_ = &world.process("client");
     client_->loop().levels().in_use = level;
@@ -238,15 +239,16 @@ class Ring {
     WriteRequest request;
     request.id = {kSession, ++sequence_};
     request.file = target;
+    const std::uint32_t size = settings.block_size;
     WritePart part;
     const auto end = static_cast<std::uint32_t>(begin + bytes.size());
-    part.blocks = {first, slot_count_, (end + kBlock - 1) / kBlock};
+    part.blocks = run_in(layout_of(slot_count_), first, (end + size - 1) / size);
     part.first_begin = begin;
-    part.last_end = end - (part.blocks.count - 1) * kBlock;
+    part.last_end = end - (part.blocks.count - 1) * size;
     for (std::uint32_t i = 0; i < part.blocks.count; ++i) {
-      const std::uint32_t from = i == 0 ? 0 : i * kBlock - begin;
+      const std::uint32_t from = i == 0 ? 0 : i * size - begin;
       const std::uint32_t to =
-          std::min<std::uint32_t>((i + 1) * kBlock - begin, static_cast<std::uint32_t>(bytes.size()));
+          std::min<std::uint32_t>((i + 1) * size - begin, static_cast<std::uint32_t>(bytes.size()));
       part.digests.push_back(sha256(bytes_of(bytes.substr(from, to - from))));
     }
     request.parts.push_back(std::move(part));
@@ -282,7 +284,7 @@ class Ring {
   Result<BlockRead> read(Slot slot, InodeNumber inode, BlockIndex block, ReadMode mode = ReadMode::Data) {
     ReadRequest request;
     request.file = file(inode);
-    request.parts.push_back({mode, {block, slot_count_, 1}});
+    request.parts.push_back({mode, run_in(request.file.layout, block, 1)});
     Result<Answer<ReadRequest>> answer =
         sim::run(world, channel(slot).call(std::move(request), std::vector<Buffer>(), soon()));
     if (!answer) return answer.error();
@@ -307,6 +309,7 @@ class Ring {
         limit);
   }
 
+  const ChosenSettings settings;
   sim::SimWorld world;
   /// What servers are told at their start.
   HolderTable lists;

@@ -64,7 +64,7 @@ TEST_CASE("the layout of a file is known from any of its runs", "[store]") {
   run.header.layout.ring = 2;
   run.header.layout.start = 1;
   run.header.layout.block_size = 4096;
-  run.header.last_size = kBlockSizeDefault;
+  run.header.last_size = test_block_size();
   run.digests = digests_of(run.data, 4096);
   REQUIRE(fixture.store->append({&run, 1}, SpaceUse::Normal));
   CHECK(*fixture.store->find_layout(7) == run.header.layout);

@@ -62,7 +62,7 @@ TEST_CASE("the bytes of each range follow writes, truncates, compaction and rest
   fixture.append({.inode = 8, .first = 1, .count = 20, .version = {1, 61}});
   check(10 * bytes_of_run(10), bytes_of_run(20));
   CutList cuts;
-  cuts.add({1, std::uint64_t{45} * kBlockSizeDefault});
+  cuts.add({1, std::uint64_t{45} * test_block_size()});
   REQUIRE(fixture.store->add_cuts({7, cuts, false}));
   fixture.compact();
   check(bytes_of_run(10) + bytes_of_run(5), bytes_of_run(20));

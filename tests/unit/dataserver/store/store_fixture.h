@@ -11,17 +11,13 @@
 #include "block/checksum.h"
 #include "dataserver/store/block_store.h"
 #include "tests/sim/world/world.h"
+#include "tests/unit/layouts.h"
 
 namespace mendfs::store::test {
 
 using namespace std::chrono_literals;
 
-inline Layout layout_of(std::uint32_t slot_count) {
-  Layout layout;
-  layout.ring = 1;
-  layout.slot_count = slot_count;
-  return layout;
-}
+inline Layout layout_of(std::uint32_t slot_count) { return test_layout(slot_count); }
 
 inline Buffer filled(std::size_t size, std::uint64_t seed) {
   Buffer buffer = Buffer::allocate(size);
@@ -37,7 +33,7 @@ struct RunSpec {
   Version version;
   std::uint64_t cut = 0;
   RunKind kind = RunKind::Data;
-  std::uint32_t last_size = kBlockSizeDefault;
+  std::uint32_t last_size = test_block_size();
   std::uint32_t slot_count = 3;
   std::uint64_t seed = 0;  // of the data
 };
@@ -47,14 +43,14 @@ inline Run make_run(const RunSpec& spec) {
   run.header.kind = spec.kind;
   run.header.inode = spec.inode;
   run.header.layout = layout_of(spec.slot_count);
-  run.header.blocks = {spec.first, spec.slot_count, spec.count};
+  run.header.blocks = run_in(run.header.layout, spec.first, spec.count);
   run.header.cut = spec.cut;
   run.header.version = spec.version;
   run.header.writer = {{1, 2}, spec.version.count + 1};
   if (spec.kind == RunKind::Data) {
     run.header.last_size = spec.last_size;
     run.data = filled(static_cast<std::size_t>(run.header.data_size()), spec.seed);
-    run.digests = digests_of(run.data, kBlockSizeDefault);
+    run.digests = digests_of(run.data, test_block_size());
   }
   return run;
 }
@@ -70,7 +66,7 @@ class StoreFixture {
  public:
   /// The test itself runs at the format version of the store's process.
   explicit StoreFixture(std::uint64_t seed = 1, Level level = kLevel)
-      : world(seed), process(world.process("dataserver")) {
+      : settings(3, level), world(seed), process(world.process("dataserver")) {
     use_level(level);
     options.name = "dataserver 3 (./datastore3)";
     options.segment_size = 64u << 10;
@@ -131,7 +127,8 @@ class StoreFixture {
   }
   std::vector<ReadPiece> read(BlockIndex first, std::uint32_t count, ReadWhat what = ReadWhat::VerifiedData,
                               InodeNumber inode = 7, std::uint32_t step = 3) {
-    Result<std::vector<ReadPiece>> pieces = sim::run(world, store->read(inode, BlockRun{first, step, count}, what));
+    Result<std::vector<ReadPiece>> pieces =
+        sim::run(world, store->read(inode, run_in(layout_of(step), first, count), what));
     REQUIRE(pieces);
     return std::move(*pieces);
   }
@@ -160,6 +157,7 @@ class StoreFixture {
     return names;
   }
 
+  const ChosenSettings settings;
   sim::SimWorld world;
   sim::SimProcess& process;
   StoreOptions options;
@@ -179,9 +177,9 @@ inline std::string bytes_of_piece(const ReadPiece& piece) {
 /// What a block of make_run(spec) reads as, without cuts.
 inline std::string expected_block(const RunSpec& spec, std::uint32_t index) {
   const Run run = make_run(spec);
-  const std::size_t offset = std::size_t{index} * kBlockSizeDefault;
-  std::string bytes(text_of(run.data).substr(offset, kBlockSizeDefault));
-  bytes.resize(kBlockSizeDefault);
+  const std::size_t offset = std::size_t{index} * test_block_size();
+  std::string bytes(text_of(run.data).substr(offset, test_block_size()));
+  bytes.resize(test_block_size());
   return bytes;
 }
 

@@ -17,11 +17,14 @@ constexpr std::size_t kServersMax = 100;
 
 }  // namespace
 
-FakeCluster::FakeCluster(std::uint32_t slot_count, std::uint64_t seed) : world(seed) {
+FakeCluster::FakeCluster(std::uint32_t slot_count, std::uint64_t seed) : settings(slot_count), world(seed) {
+  names.block_size = settings.block_size;
+  names.stripe_blocks = settings.stripe_blocks;
+  names.audit = settings.audit;
   stores.reserve(kServersMax);  // servers keep references to theirs
   std::vector<Slot> all;
   for (Slot slot = 0; slot < slot_count; ++slot) all.push_back(slot);
-  for (const HolderList& list : first_lists(1, all, 2, 2)) lists.update(list);
+  for (const HolderList& list : first_lists(1, all, settings.copy_count, settings.write_min)) lists.update(list);
   start_metaserver();
   for (Slot slot = 0; slot < slot_count; ++slot) add_server();
 }

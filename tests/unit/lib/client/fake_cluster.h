@@ -22,6 +22,7 @@
 #include "protocol/meta/session.h"
 #include "rpc/method_table.h"
 #include "tests/sim/world/world.h"
+#include "tests/unit/layouts.h"
 
 namespace mendfs::client {
 
@@ -63,6 +64,7 @@ struct FakeStore {
   std::uint32_t maps = 0;
   std::size_t map_runs_max = 256;  // of one answer, for each range; 8 at least, or no page fits
   std::uint32_t syncs = 0;
+  std::optional<Error> sync_refusal;  // answers every sync with it
 };
 
 class FakeCluster;
@@ -111,6 +113,7 @@ struct FakeNamespace {
   RingNumber ring = 1;                           // of new files
   std::uint32_t block_size = kBlockSizeDefault;  // of new files
   std::uint32_t stripe_blocks = 1;               // of new files
+  bool audit = true;                             // of new files
   std::map<InodeNumber, protocol::Attributes> inodes;
   std::map<std::string, InodeNumber> names;
   std::set<std::pair<InodeNumber, SessionId>> marks;
@@ -129,6 +132,7 @@ struct FakeNamespace {
   // Of replies; what they say, or do, is of the moment when the request came.
   Duration setattr_delay{0};
   Duration lookup_delay{0};
+  Duration make_delay{0};
   Duration listing_delay{0};
   bool tells_changes = false;                  // so that the client may keep attributes and names
   std::vector<InodeNumber> changed_elsewhere;  // told with the next answer to who asks for changes
@@ -201,6 +205,7 @@ class FakeCluster {
   explicit FakeCluster(std::uint32_t slot_count, std::uint64_t seed = 1);
 
   const AtLevel level{kLevel};  // for calls that begin outside the loop of their mount
+  const ChosenSettings settings;
   sim::SimWorld world;
   FakeNamespace names;
   std::vector<FakeStore> stores;

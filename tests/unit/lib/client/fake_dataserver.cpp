@@ -243,6 +243,7 @@ ServedTask<RepairRequest> FakeDataserver::serve(RepairRequest request, Buffer, C
 ServedTask<SyncRequest> FakeDataserver::serve(SyncRequest request, Buffer, Caller) {
   ++store_.syncs;
   co_await until_it_answers();
+  if (store_.sync_refusal) co_return *store_.sync_refusal;
   if (request.range) {
     const HolderList* list = cluster_.lists.find(*request.range);
     if (!store_.is_complete || !list->has(store_.slot) || request.lists < list->number)

@@ -88,6 +88,8 @@ Task<std::string> FakeMetaserver::answer(std::string packed) {
   std::string reply = answer_now<Request>(packed);
   if constexpr (std::is_same_v<Request, SetAttributesRequest>) co_await sleep_for(env_.loop, names_.setattr_delay);
   if constexpr (std::is_same_v<Request, LookupRequest>) co_await sleep_for(env_.loop, names_.lookup_delay);
+  if constexpr (std::is_same_v<Request, MakeRequest>)
+    if (names_.make_delay > Duration::zero()) co_await sleep_for(env_.loop, names_.make_delay);
   if constexpr (std::is_same_v<Request, ReadDirectoryRequest>) co_await sleep_for(env_.loop, names_.listing_delay);
   if constexpr (std::is_same_v<Request, ChangesRequest>)
     if (!names_.forgets_changes) co_await sleep_for(env_.loop, std::chrono::milliseconds(50));
@@ -194,6 +196,7 @@ Result<Attributes> FakeMetaserver::handle(const MakeRequest& request) {
   attributes.layout = {names_.ring, columns, static_cast<std::uint32_t>(attributes.inode % columns), names_.block_size,
                        cluster_.lists.find(first)->copy_count};
   attributes.layout.stripe_blocks = names_.stripe_blocks;
+  attributes.audit = names_.audit;
   names_.inodes[attributes.inode] = attributes;
   names_.names[request.name] = attributes.inode;
   if (request.open_for_write) names_.marks.insert({attributes.inode, request.call.session});

@@ -17,6 +17,7 @@
 #include "metaserver/namespace/records/limits.h"
 #include "metaserver/namespace/records/state_keys.h"
 #include "tests/sim/world/sim_kv.h"
+#include "tests/unit/layouts.h"
 
 namespace mendfs::metaserver {
 
@@ -30,6 +31,8 @@ constexpr std::int64_t kSecond = 1'000'000'000;
 
 class NamespaceFixture {
  public:
+  static constexpr std::uint32_t kDataservers = 5;
+
   NamespaceFixture() { begin_at(kLevel); }
 
   /// Begins again with an empty filesystem of this format version.
@@ -41,7 +44,8 @@ class NamespaceFixture {
     log.clear();
     reopen();
     apply(BeginEpoch{.start = {1, 1}, .level = level, .is_log_whole = true});
-    apply(cluster_of(5));
+    apply(cluster_of(kDataservers));
+    if (settings.is_installed && level >= 18) install();
     apply(OpenSession{kSession, "test"});
     apply(OpenSession{kOtherSession, "other"});
   }
@@ -201,6 +205,7 @@ class NamespaceFixture {
     return entries;
   }
 
+  const ChosenSettings settings{kDataservers};
   sim::Scheduler scheduler;
   sim::SimLoop loop{scheduler, 1};
   sim::SimKvFactory factory{loop, 1};
@@ -213,6 +218,22 @@ class NamespaceFixture {
   bool commit_each = true;
 
  private:
+  void install() {
+    SetRedundancy root{.directory = kRootInode,
+                       .block_size = settings.block_size,
+                       .copy_count = settings.copy_count,
+                       .write_min = settings.write_min,
+                       .servers = {},
+                       .stripe_blocks = settings.stripe_blocks,
+                       .audit = settings.audit};
+    for (Slot slot = 0; slot < kDataservers; ++slot) root.servers.push_back(slot);
+    REQUIRE(apply(root).code == ErrorCode::Ok);
+    REQUIRE(apply(EndFollowing{.folder = kRootInode, .since = names->applied_index()}).code == ErrorCode::Ok);
+    REQUIRE(apply(CountNames{UINT32_MAX}).code == ErrorCode::Ok);
+    const std::int64_t trash = std::chrono::nanoseconds(settings.trash).count();
+    REQUIRE(apply(SetFolder{kRootInode, {.trash = trash}}).code == ErrorCode::Ok);
+  }
+
   ProgramLevels levels_{.newest = newest_level()};
   WithLevels with_levels_{levels_};
 };
