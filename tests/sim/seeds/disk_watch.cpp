@@ -58,8 +58,9 @@ void DiskWatch::note_full(const std::vector<Slot>& slots) {
     for (const Range range : lists.ranges_of(slot)) journal_.full_holder_at[range] = journal_.full_disk_at;
 }
 
-/// specification/undo.md: "Files are purged early only for a reserve of 2 % of a disk (on small disks one largest
-/// write, but at most a fifth), and for the room that a repair, a drain or a migration waits for."
+/// specification/undo.md: "Files are purged early only for a reserve of about a minute of writes on each disk, and for
+/// the room that a repair, a drain or a migration waits for." The reserve is 2 % of disks as small as these, and at
+/// least one largest write or a fifth.
 std::uint64_t DiskWatch::room_before_purge(std::uint64_t disk_size) const {
   if (journal_.may_copies_need_room) return disk_size / 5;
   return std::max(disk_size / 50, std::min(disk_size / 5, cluster_.largest_write()));
