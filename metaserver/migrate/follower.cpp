@@ -198,7 +198,6 @@ Task<Result<bool>> Follower::follow(InodeNumber folder, FollowingRecord record) 
   MENDFS_ASSERT(folders_[folder].moving_count == 0);
   if (folders_[folder].since != since) {
     folders_[folder] = {};
-    const std::uint64_t serial = lowerings_.serial(folder);
     for (bool has_seen_all = false; !has_seen_all;) {
       std::vector<StorageSetting> before = record.before;
       const Result<bool> walked = co_await walk(folder, std::move(before));
@@ -207,7 +206,6 @@ Task<Result<bool>> Follower::follow(InodeNumber folder, FollowingRecord record) 
       has_seen_all = !walked.ok() || *walked;
     }
     folders_[folder].since = since;
-    lowerings_.record_pass(folder, serial);
   } else {
     co_await retry_files(folder);
   }
@@ -267,8 +265,9 @@ Task<Result<void>> Follower::follow_as_folder(InodeNumber parent, InodeNumber fo
       lowerings_.extent(parent) == Lowerings::Extent::Tree && !lowerings_.is_exempt(parent, folder);
   if (is_same && !is_repeated) co_return Result<void>();
   if (as_parent.copy_count && is_weaker(wanted, *present) && !may_weaken(parent, folder)) co_return Result<void>();
-  if (as_parent.copy_count || as_parent.stripe_size || as_parent.audit)
-    MENDFS_CO_TRY_VOID(co_await redundancy_.set(folder, as_parent));
+  if (!as_parent.copy_count && !as_parent.stripe_size && !as_parent.audit) co_return Result<void>();
+  const Lowerings::Inheritance from{parent, *present};
+  MENDFS_CO_TRY_VOID(co_await redundancy_.set(folder, as_parent, from));
   co_return Result<void>();
 }
 

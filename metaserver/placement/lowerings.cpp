@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <utility>
+#include <vector>
 
 namespace mendfs::metaserver {
 namespace {
@@ -50,7 +51,8 @@ Lowerings::Extent Lowerings::extent(InodeNumber folder) {
 
 bool Lowerings::is_exempt(InodeNumber folder, InodeNumber inode) const {
   const auto known = known_.find(folder);
-  return known != known_.end() && known->second.exempt.contains(inode);
+  const auto arrival = arrived_at_.find(inode);
+  return arrival != arrived_at_.end() && (known == known_.end() || arrival->second > known->second.begun);
 }
 
 /// Requires: `changing_` is held.
@@ -67,15 +69,43 @@ Task<Result<Outcome>> Lowerings::log_setting(InodeNumber folder, StorageSetting 
   co_return co_await leading_.submitter.submit_durable(std::move(body));
 }
 
+/// Requires: `changing_` is held.
+Task<Result<Outcome>> Lowerings::log_lowering(InodeNumber folder, StorageSetting setting, Known lowering) {
+  // This comes first, because the migration can begin as soon as the command is applied.
+  known_[folder] = lowering;
+  Result<Outcome> outcome = co_await log_setting(folder, setting);
+  if (!refusal_of(outcome).ok()) known_.erase(folder);
+  co_return outcome;
+}
+
+/// Tells later leaders that something has arrived below the folder. Requires: `changing_` is held.
+Task<Result<void>> Lowerings::log_arrival(InodeNumber folder) {
+  if (logged_extent(folder) != Extent::Files) co_return Result<void>();
+  MENDFS_CO_TRY(const StorageSetting present, storage_setting_of(leading_.names, folder));
+  const Result<Outcome> outcome = co_await log_setting(folder, present);
+  co_return refusal_of(outcome);
+}
+
 Task<Result<Outcome>> Lowerings::set(InodeNumber folder, StorageSetting setting) {
   const Mutex::Lock lock = co_await changing_.lock();
   MENDFS_CO_TRY(const StorageSetting present, storage_setting_of(leading_.names, folder));
-  // This comes first, because the migration can begin as soon as the command is applied.
-  const bool is_lowering = asks_to_weaken(present, setting);
-  if (is_lowering)
-    known_[folder] = {.extent = present == setting ? Extent::Tree : Extent::Files, .serial = ++last_serial_};
-  Result<Outcome> outcome = co_await log_setting(folder, setting);
-  if (is_lowering && !refusal_of(outcome).ok()) known_.erase(folder);
+  if (!asks_to_weaken(present, setting)) co_return co_await log_setting(folder, setting);
+  const Known lowering{.extent = present == setting ? Extent::Tree : Extent::Files, .begun = ++clock_};
+  co_return co_await log_lowering(folder, setting, lowering);
+}
+
+Task<Result<Outcome>> Lowerings::inherit(InodeNumber folder, StorageSetting setting, Inheritance from) {
+  const Mutex::Lock lock = co_await changing_.lock();
+  MENDFS_CO_TRY(const InodeRecord record, leading_.names.record(folder));
+  MENDFS_CO_TRY(const StorageSetting present, storage_setting_of(leading_.names, folder));
+  if (record.parent != from.parent || present != from.seen) co_return Outcome{};
+  if (!asks_to_weaken(present, setting)) co_return co_await log_setting(folder, setting);
+  const Extent reach = extent(from.parent);
+  const bool is_asked_for = reach == Extent::Tree || (reach == Extent::Files && present != setting);
+  if (!is_asked_for || is_exempt(from.parent, folder)) co_return Outcome{};
+  const Known lowering = known_[from.parent];
+  MENDFS_CO_TRY(Outcome outcome, co_await log_lowering(folder, setting, lowering));
+  if (known_[from.parent].has_arrivals) MENDFS_CO_TRY_VOID(co_await log_arrival(folder));
   co_return outcome;
 }
 
@@ -87,34 +117,43 @@ Task<Result<void>> Lowerings::raise(InodeNumber folder, StorageSetting setting) 
   co_return refusal_of(outcome);
 }
 
-Task<Result<void>> Lowerings::protect(InodeNumber folder, InodeNumber inode) {
+bool Lowerings::would_weaken(InodeNumber folder, InodeNumber inode) {
   const Extent reach = extent(folder);
-  if (reach == Extent::Nothing || reach == Extent::Unknown) co_return Result<void>();
+  if (reach == Extent::Nothing || reach == Extent::Unknown) return false;
   const Result<InodeRecord> record = leading_.names.record(inode);
   const Result<StorageSetting> own = storage_setting_of(leading_.names, inode);
   const Result<StorageSetting> around = storage_setting_of(leading_.names, folder);
-  if (!record.ok() || !own.ok() || !around.ok()) co_return Result<void>();
+  if (!record.ok() || !own.ok() || !around.ok()) return false;
   // A folder with the same settings may contain files that have more copies.
-  if (!is_weaker(*around, *own) && !(record->is_directory() && reach == Extent::Tree)) co_return Result<void>();
-  known_[folder].exempt.insert(inode);
-  if (logged_extent(folder) != Extent::Files) co_return Result<void>();
-  const Mutex::Lock lock = co_await changing_.lock();
-  if (logged_extent(folder) != Extent::Files) co_return Result<void>();
-  MENDFS_CO_TRY(const StorageSetting present, storage_setting_of(leading_.names, folder));
-  // An administrator may have lowered the folder further during the wait, which ends all exemptions.
-  known_[folder].exempt.insert(inode);
-  const Result<Outcome> outcome = co_await log_setting(folder, present);
-  co_return refusal_of(outcome);
+  return is_weaker(*around, *own) || (record->is_directory() && reach == Extent::Tree);
 }
 
-std::uint64_t Lowerings::serial(InodeNumber folder) const {
-  const auto known = known_.find(folder);
-  return known == known_.end() ? 0 : known->second.serial;
+bool Lowerings::is_any_migration_pending() {
+  const Result<std::map<InodeNumber, FollowingRecord>> first = leading_.names.following(0, 1);
+  return !known_.empty() || !first.ok() || !first->empty();
 }
 
-void Lowerings::record_pass(InodeNumber folder, std::uint64_t serial) {
-  const auto known = known_.find(folder);
-  if (known != known_.end() && known->second.serial == serial) known->second.extent = Extent::Files;
+Task<Result<void>> Lowerings::protect(InodeNumber folder, InodeNumber inode) {
+  if (!is_any_migration_pending()) co_return Result<void>();
+  // A lowering goes down one level at a time, and may reach this folder only after hours.
+  std::vector<InodeNumber> lowered;
+  for (InodeNumber above = folder;;) {
+    if (would_weaken(above, inode)) lowered.push_back(above);
+    const Result<InodeRecord> record = leading_.names.record(above);
+    if (above == kRootInode || !record.ok()) break;
+    above = record->parent;
+  }
+  if (lowered.empty()) co_return Result<void>();
+  arrived_at_[inode] = ++clock_;
+  for (const InodeNumber above : lowered) known_[above].has_arrivals = true;
+  for (const InodeNumber above : lowered) {
+    if (logged_extent(above) != Extent::Files) continue;
+    const Mutex::Lock lock = co_await changing_.lock();
+    // An administrator may have lowered the folder further during the wait, which ends all exemptions.
+    arrived_at_[inode] = ++clock_;
+    MENDFS_CO_TRY_VOID(co_await log_arrival(above));
+  }
+  co_return Result<void>();
 }
 
 Task<Result<void>> Lowerings::end(InodeNumber folder, std::uint64_t since) {
@@ -123,6 +162,7 @@ Task<Result<void>> Lowerings::end(InodeNumber folder, std::uint64_t since) {
   // A command that is under way may begin the folder's migration again, and then needs the exemptions.
   const Mutex::Lock lock = co_await changing_.lock();
   if (!record_of(folder)) known_.erase(folder);
+  if (known_.empty()) arrived_at_.clear();
   co_return Result<void>();
 }
 

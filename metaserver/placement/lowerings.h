@@ -1,16 +1,15 @@
 // Decides which files a migration may give fewer copies or a lower write minimum. Loop thread only.
 //
-// A lowering covers what was in the folder when an administrator set it, and nothing that users move or restore there
-// afterwards. Only the leader's memory lists those arrivals. Before the first of them, the leader therefore logs the
-// folder's present settings again, which adds them to the former settings in its FollowingRecord. A later leader goes
-// on with a lowering only if all former settings are stronger than the present ones, which proves that nothing has
+// A lowering covers what was below the folder when an administrator set it, and nothing that users move or restore
+// there afterwards. Only the leader's memory lists those arrivals. Before the first of them, the leader therefore logs
+// the folder's present settings again, which adds them to the former settings in its FollowingRecord. A later leader
+// goes on with a lowering only if all former settings are stronger than the present ones, which proves that nothing has
 // arrived. Otherwise it keeps all copies until an administrator sets the folder again.
 #pragma once
 
 #include <cstdint>
 #include <map>
 #include <optional>
-#include <set>
 
 #include "env/mutex.h"
 #include "env/task.h"
@@ -36,20 +35,26 @@ class Lowerings {
     Unknown,  // a lowering was asked for, but only an earlier leader knew what has arrived since
   };
   Extent extent(InodeNumber folder);
-  /// Whether the file or subfolder has arrived during the lowering of `folder`, and so stays as it is.
+  /// If this is false, protect() has nothing to do.
+  bool is_any_migration_pending();
+  /// Whether the file or subfolder has arrived since the administrator began the lowering, and so stays as it is.
   bool is_exempt(InodeNumber folder, InodeNumber inode) const;
 
   /// Durably gives a folder these settings on behalf of an administrator. Weaker or repeated settings begin a lowering.
   Task<Result<Outcome>> set(InodeNumber folder, StorageSetting setting);
+  /// What the migration of a folder has seen of a subfolder.
+  struct Inheritance {
+    InodeNumber parent = 0;
+    StorageSetting seen;
+  };
+  /// Like set(), for a subfolder that its parent's migration has reached. It only continues the parent's lowering.
+  /// It changes nothing if the subfolder has been moved or set since it was seen.
+  Task<Result<Outcome>> inherit(InodeNumber folder, StorageSetting setting, Inheritance from);
   /// Durably gives a folder these settings if they have more copies than it has.
   Task<Result<void>> raise(InodeNumber folder, StorageSetting setting);
-  /// Exempts a file or folder that gets a name in `folder` from a lowering there. Call it before the name is logged.
+  /// Exempts a file or folder that gets a name in `folder` from the lowerings there and above. Call it before the name
+  /// is logged.
   Task<Result<void>> protect(InodeNumber folder, InodeNumber inode);
-  /// Returns a number that changes whenever an administrator begins a lowering of the folder.
-  std::uint64_t serial(InodeNumber folder) const;
-  /// Call it after a complete pass over the folder, with the serial() from before that pass. Any user can cause another
-  /// pass, which must not repeat the settings of the subfolders, since files may have been moved there by then.
-  void record_pass(InodeNumber folder, std::uint64_t serial);
   /// Ends the migration of the folder. `since` is that of its FollowingRecord.
   Task<Result<void>> end(InodeNumber folder, std::uint64_t since);
 
@@ -57,17 +62,21 @@ class Lowerings {
   /// A lowering of which this leader knows all arrivals.
   struct Known {
     Extent extent = Extent::Files;
-    std::uint64_t serial = 0;
-    std::set<InodeNumber> exempt = {};
+    std::uint64_t begun = 0;  // by `clock_`; subfolders have the value of the folder that the administrator has set
+    bool has_arrivals = false;
   };
 
   std::optional<FollowingRecord> record_of(InodeNumber folder);
   Extent logged_extent(InodeNumber folder);
+  bool would_weaken(InodeNumber folder, InodeNumber inode);
   Task<Result<Outcome>> log_setting(InodeNumber folder, StorageSetting setting);
+  Task<Result<Outcome>> log_lowering(InodeNumber folder, StorageSetting setting, Known lowering);
+  Task<Result<void>> log_arrival(InodeNumber folder);
 
   Leading& leading_;
   std::map<InodeNumber, Known> known_;
-  std::uint64_t last_serial_ = 0;
+  std::uint64_t clock_ = 0;  // orders the beginnings of lowerings and the arrivals
+  std::map<InodeNumber, std::uint64_t> arrived_at_;
   Mutex changing_;  // held from reading a folder's settings until the new ones are applied
 };
 

@@ -77,7 +77,8 @@ Result<Protection> RedundancyKeeper::protection_by(const Redundancy& redundancy)
   return protection;
 }
 
-Task<Result<StorageSetting>> RedundancyKeeper::set(InodeNumber folder, Wanted wanted) {
+Task<Result<StorageSetting>> RedundancyKeeper::set(InodeNumber folder, Wanted wanted,
+                                                   std::optional<Lowerings::Inheritance> from) {
   const Mutex::Lock lock = co_await copies_mutex_.lock();
   MENDFS_CO_TRY(const StorageSetting present, of(folder));
   MENDFS_CO_TRY(const protocol::Attributes attributes, leading_.names.attributes(folder));
@@ -88,7 +89,8 @@ Task<Result<StorageSetting>> RedundancyKeeper::set(InodeNumber folder, Wanted wa
   if ((next.stripe_blocks > 1 || !next.audit) && leading_.names.level() < 18)
     co_return Error{ErrorCode::NotSupported, "the stripe and the audit can be set only after `mend upgrade finish`"};
   MENDFS_CO_TRY_VOID(co_await pools_.ensure_pool(next));
-  const Result<Outcome> outcome = co_await lowerings_.set(folder, next);
+  Task<Result<Outcome>> logging = from ? lowerings_.inherit(folder, next, *from) : lowerings_.set(folder, next);
+  const Result<Outcome> outcome = co_await std::move(logging);
   MENDFS_CO_TRY_VOID(refusal_of(outcome));
   // An empty folder has nothing to migrate. A pending migration would catch what is created or moved there next.
   if (const Result<InodeRecord> now = leading_.names.record(folder); now.ok() && now->entry_count == 0)

@@ -38,7 +38,8 @@ class RedundancyKeeper {
     std::optional<std::uint64_t> stripe_size = {};
     std::optional<std::uint64_t> audit = {};  // 0 or 1
   };
-  Task<Result<StorageSetting>> set(InodeNumber folder, Wanted wanted);
+  /// Without `from`, an administrator is asking.
+  Task<Result<StorageSetting>> set(InodeNumber folder, Wanted wanted, std::optional<Lowerings::Inheritance> from = {});
 
   /// The same as extended attributes (protocol::is_storage_setting).
   Result<std::string> attribute(InodeNumber inode, std::string_view name);

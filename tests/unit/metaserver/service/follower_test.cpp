@@ -150,6 +150,7 @@ TEST_CASE_METHOD(FollowerFixture, "a move never lowers copies, but setting the f
 TEST_CASE_METHOD(FollowerFixture, "a new leader lowers nothing that was moved in during a lowering", "[follower]") {
   const InodeNumber one = folder(kRootInode, "one");
   const InodeNumber old = file(one, "old");
+  const InodeNumber inner = folder(folder(one, "outer"), "inner");
   const InodeNumber other = file(folder(kRootInode, "other"), "f");
   const InodeNumber moved = file(kRootInode, "f");
   const InodeNumber deep = file(folder(kRootInode, "d"), "f");
@@ -159,6 +160,7 @@ TEST_CASE_METHOD(FollowerFixture, "a new leader lowers nothing that was moved in
   SECTION("a file") { move(kRootInode, "f", one); }
   SECTION("a hard link") { link(moved, one, "f"); }
   SECTION("a folder") { move(kRootInode, "d", one); }
+  SECTION("a file, into a subfolder that the lowering has not reached") { move(kRootInode, "f", inner); }
   SECTION("a file, before the folder gets another setting") {
     move(kRootInode, "f", one);
     REQUIRE(cluster->call_by_hand("ns.set_redundancy", {"/one", 0, 0, 0, 0, false}).ok());
@@ -168,12 +170,53 @@ TEST_CASE_METHOD(FollowerFixture, "a new leader lowers nothing that was moved in
   CHECK(copies_of(deep) == 2);
   CHECK(copies_of(other) == 1);
   const std::vector<rpc::Struct> waiting = rpc::structs(set("/", 0), "waiting");
-  REQUIRE(waiting.size() == 1);
-  CHECK(rpc::text(waiting[0], "path") == "/one");
+  REQUIRE_FALSE(waiting.empty());
+  for (const rpc::Struct& each : waiting) CHECK_THAT(rpc::text(each, "path"), Catch::StartsWith("/one"));
   CHECK_THAT(rpc::text(waiting[0], "reason"), Catch::Contains("repeat `mend set`"));
   set("/one", 1);
   REQUIRE(has_followed("/"));
   CHECK(copies_of(old) == 1);
+}
+
+TEST_CASE_METHOD(FollowerFixture, "a lowering spares what is moved into a subfolder that it has not reached yet",
+                 "[follower]") {
+  const InodeNumber one = folder(kRootInode, "one");
+  const InodeNumber inner = folder(folder(one, "outer"), "inner");
+  file(one, "first");
+  const InodeNumber old = file(inner, "old");
+  const InodeNumber moved = file(kRootInode, "f");
+  const InodeNumber deep = file(folder(kRootInode, "d"), "f");
+  hold_migrations();
+  set("/one", 1);
+  move(kRootInode, "f", inner);
+  move(kRootInode, "d", inner);
+  cluster->start_node(3);
+  REQUIRE(has_followed("/"));
+  CHECK(copies_of(old) == 1);
+  CHECK(copies_of(moved) == 2);
+  CHECK(copies_of(deep) == 2);
+}
+
+TEST_CASE_METHOD(FollowerFixture, "a lowering spares a subfolder that has left before its turn", "[follower]") {
+  const InodeNumber one = folder(kRootInode, "one");
+  // The walk waits behind these files, since only 64 are migrated at once.
+  for (int i = 0; i < 70; ++i) file(one, std::to_string(i));
+  std::vector<InodeNumber> precious;
+  for (int i = 0; i < 20; ++i) precious.push_back(file(folder(one, "d" + std::to_string(i)), "f"));
+  hold_migrations();
+  set("/one", 1);
+  cluster->live(kSessionA, 3s);
+  std::vector<InodeNumber> spared;
+  for (int i = 0; i < 20; ++i) {
+    const std::string name = "d" + std::to_string(i);
+    if (rpc::number(set("/one/" + name, 0), "copies") == 1) continue;
+    move(one, name, kRootInode);
+    spared.push_back(precious[i]);
+  }
+  REQUIRE_FALSE(spared.empty());
+  cluster->start_node(3);
+  REQUIRE(has_followed("/"));
+  for (const InodeNumber inode : spared) CHECK(copies_of(inode) == 2);
 }
 
 TEST_CASE_METHOD(FollowerFixture, "a new leader finishes a lowering into which nothing with more copies was moved",
