@@ -83,6 +83,19 @@ Result<void> RestorePlan::check_may_bring(const FolderRecord& settings, InodeNum
                "Restore into an empty folder with --to, or ask an administrator"};
 }
 
+Result<void> RestorePlan::check_again(const Step& step, InodeNumber into) {
+  if (step.directory == 0 || step.is_live) return {};
+  // This folder is merged into one that the same restore brings back.
+  if (merged_.contains(step.directory) && targets_.at(step.directory).is_new) return {};
+  MENDFS_TRY(const std::optional<TrashRecord> entry, subject_.names().trash_entry(step.id));
+  if (!entry || entry->is_restored) return {};
+  MENDFS_TRY(const Subject::Folder* const folder, subject_.folder(step.directory));
+  MENDFS_TRY(const std::optional<Target> stand_in, stand_in_for(*folder, {into, false, false}));
+  if (!stand_in || stand_in->is_new) return {};
+  MENDFS_TRY(const FolderRecord settings, subject_.names().folder(step.directory));
+  return check_may_bring(settings, stand_in->folder);
+}
+
 /// Plans where a deleted folder goes, or the copy of a live one. Requires: its parent has a target.
 Result<void> RestorePlan::add_directory(const Subject::Folder& folder) {
   const InodeNumber inode = folder.attributes.inode;

@@ -39,6 +39,8 @@ class RestorePlan {
   const std::map<std::size_t, std::vector<Step>>& steps() const { return steps_; }
   /// Returns the live folder that stands for this parent, or 0 if a step restores the parent.
   InodeNumber live(InodeNumber parent) const;
+  /// Call it just before a step is carried out, because another folder may have taken its name since add().
+  Result<void> check_again(const Step& step, InodeNumber into);
   /// What the steps will bring back.
   const protocol::Amount& amount() const { return amount_; }
   /// Whether something has the name of the step already, so that it comes back beside that.

@@ -70,7 +70,10 @@ SpaceWanted::SpaceWanted(const DiskUse& use, const RingWatch& watch, const Deman
     const SlotView& view = watch.view(slot);
     // A dataserver that cannot measure its disk reports a size of 0, which is no shortage.
     if (!view.reachable || !view.last || view.last->total_bytes == 0) continue;
-    const auto dead = static_cast<double>(view.last->dead_bytes);
+    auto dead = static_cast<double>(view.last->dead_bytes);
+    // A copy that waited for these bytes would wait for ever.
+    if (const auto stuck = demand.stuck.find(slot); stuck != demand.stuck.end())
+      dead -= std::max(stuck->second - use.size(slot) * kDeadPartLeft, 0.0);
     const auto written = demand.written.find(slot);
     const double lack = std::max(
         lack_of_writes(use, slot, dead, written == demand.written.end() ? 0 : written->second, demand.largest_write),

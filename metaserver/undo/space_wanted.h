@@ -21,6 +21,7 @@ class SpaceWanted {
   /// What the leader knows beyond the last heartbeats.
   struct Demand {
     Bytes written = {};  // in about the last minute
+    Bytes stuck = {};    // dead bytes that compaction does not free
     RoomRequests requests = {};
     double trash_part = 0;  // of all stored bytes
     double largest_write = static_cast<double>(PlanOptions().largest_write);

@@ -213,6 +213,7 @@ Task<Result<void>> TrashEditor::carry_out(Subject& subject, RestorePlan& plan, F
         const InodeNumber live = plan.live(step.parent);
         const InodeNumber into = live != 0 ? live : copies[step.parent];
         if (into == 0) continue;  // it has expired meanwhile, after all that was in it
+        MENDFS_CO_TRY_VOID(plan.check_again(step, into));
         MENDFS_CO_TRY(command.items.emplace_back(), item_for(subject, step, into));
         directories.push_back(step.directory);
         if (step.directory != 0 && !step.is_live) emptied.push(step.id);

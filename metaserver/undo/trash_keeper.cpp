@@ -192,6 +192,8 @@ Result<SpaceWanted> TrashKeeper::space_wanted(const RingState& ring) {
   const DiskUse use(ring, *leading_.map.watch());
   written_.note(*ring.lists, use, now);
   SpaceWanted::Demand demand{.written = written_.bytes(), .requests = holders_.waits().requests};
+  stuck_.note(*leading_.map.watch(), now);
+  demand.stuck = stuck_.bytes();
   demand.largest_write = static_cast<double>(plan_.largest_write);
   demand.requests.merge(space_.room_requests(now));
   if (!demand.requests.empty()) {

@@ -19,6 +19,7 @@
 #include "metaserver/placement/space_meter.h"
 #include "metaserver/undo/recent_writes.h"
 #include "metaserver/undo/space_wanted.h"
+#include "metaserver/undo/stuck_bytes.h"
 #include "metaserver/undo/trash_shares.h"
 
 namespace mendfs::metaserver {
@@ -79,6 +80,7 @@ class TrashKeeper {
   Time next_pass_{};
   TrashShares shares_;
   RecentWrites written_;
+  StuckBytes stuck_;
   std::map<Slot, Time> purged_at_;
   std::deque<Freed> freed_;
   /// What a file with holes or shared layers frees is guessed: all that it could, divided by this. It grows each time

@@ -3,6 +3,7 @@
 #include <catch2/catch.hpp>
 
 #include "metaserver/undo/recent_writes.h"
+#include "metaserver/undo/stuck_bytes.h"
 
 namespace mendfs::metaserver {
 namespace {
@@ -57,6 +58,23 @@ TEST_CASE_METHOD(LargeDisks, "the trash is purged only for the reserve, and then
   CHECK(lack(0, busy) == Approx(0.15));
   // The small files that stay in the trash must leave most of the reserve free.
   CHECK(SpaceWanted(DiskUse(ring, watch), watch, {}).too_little() <= 16'000'000'001);
+}
+
+TEST_CASE_METHOD(LargeDisks, "a copy does not wait for dead bytes that compaction leaves alone", "[trash]") {
+  StuckBytes stuck;
+  const auto lack_at = [&](std::chrono::minutes age) {
+    stuck.note(watch, Time{} + age);
+    return lack(0, {.stuck = stuck.bytes(), .requests = {{0, {.bytes = 2 * kPercent}}}, .trash_part = 0.1});
+  };
+  fill(94, 5);
+  CHECK(lack_at(std::chrono::minutes(0)) == 0);
+  CHECK(lack_at(std::chrono::minutes(9)) == 0);
+  CHECK(lack_at(std::chrono::minutes(10)) == Approx(1));
+  // What the purge has left is expected back, so the same lack is not purged again.
+  fill(92.9, 6.1);
+  CHECK(lack_at(std::chrono::minutes(11)) == 0);
+  fill(94, 4.9);
+  CHECK(lack_at(std::chrono::minutes(12)) == 0);
 }
 
 TEST_CASE_METHOD(LargeDisks, "dead bytes spare the trash, but not while writes are refused", "[trash]") {
