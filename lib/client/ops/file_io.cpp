@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <functional>
 #include <optional>
 #include <set>
 #include <utility>
@@ -358,29 +359,32 @@ Task<Result<void>> FileIo::sync_writes_of_others(File file) {
   const Time news_due = loop_.now() + 5 * timing::kRetryBackoffMin;
   while (file->size() == 0 && !cache_.hears_changes() && loop_.now() < news_due)
     co_await sleep_for(loop_, timing::kForgetLookEvery);
-  std::set<Range> ranges;
-  std::set<Range> fresh;
-  std::vector<Task<Result<void>>> syncs;
-  if (cache_.hears_changes()) {
-    const bool is_as_opened = file->changes_heard() == 0;
-    MENDFS_CO_TRY_VOID(co_await inodes_.catch_up(file));
-    ranges = ranges_with_bytes(*file);
-    // Dataservers sync by themselves within seconds. A wrong clock or a late delivery can make a file look older than
-    // its bytes, so they are asked in any case, and the age only decides whether to wait for those that do not answer.
-    // If no other mount has changed the file since it was opened, a later ctime comes from this mount's own writes.
-    const WallTime ctime = file->attributes().ctime;
-    const WallTime changed_elsewhere = is_as_opened ? file->first_ctime().value_or(ctime) : ctime;
-    if (changed_elsewhere > meta_.wall_now() - Duration(2 * timing::kDataSyncEvery).count()) fresh = ranges;
-    if (is_as_opened) erase_ranges_written_here(*file, &ranges);
-    // The open for writing is a later entry of the metaserver's log, and the fsync waits for that one.
-    const bool is_log_covered = is_as_opened && file->use().writer_count > 0;
-    if (!is_log_covered && !meta_.is_all_durable()) syncs.push_back(sync_metadata_of_others());
-  } else {
+  if (!cache_.hears_changes()) {
     // The size and the ctime may be out of date, and an fsync of the data must not wait for a metaserver that is
-    // offline. So any range may have been written just now.
-    for (const Range range : all_ranges(file->layout())) ranges.insert(range);
-    fresh = ranges;
+    // offline. So any range may have been written just now, until a metaserver tells which ones have bytes.
+    std::vector<Range> all;
+    for (const Range range : all_ranges(file->layout())) all.push_back(range);
+    std::set<Range> awaited(all.begin(), all.end());
+    std::function<bool()> hears_again = [this] { return cache_.hears_changes(); };
+    MENDFS_CO_TRY_VOID(
+        co_await syncer_.sync_ranges(file->inode, std::move(all), std::move(awaited), std::move(hears_again)));
+    if (!cache_.hears_changes()) co_return Result<void>{};
   }
+  const bool is_as_opened = file->changes_heard() == 0;
+  MENDFS_CO_TRY_VOID(co_await inodes_.catch_up(file));
+  std::set<Range> ranges = ranges_with_bytes(*file);
+  // Dataservers sync by themselves within seconds. A wrong clock or a late delivery can make a file look older than its
+  // bytes, so they are asked in any case, and the age only decides whether to wait for those that do not answer.
+  // If no other mount has changed the file since it was opened, a later ctime comes from this mount's own writes.
+  const WallTime ctime = file->attributes().ctime;
+  const WallTime changed_elsewhere = file->changes_heard() == 0 ? file->first_ctime().value_or(ctime) : ctime;
+  std::set<Range> fresh;
+  if (changed_elsewhere > meta_.wall_now() - Duration(2 * timing::kDataSyncEvery).count()) fresh = ranges;
+  if (is_as_opened) erase_ranges_written_here(*file, &ranges);
+  std::vector<Task<Result<void>>> syncs;
+  // The open for writing is a later entry of the metaserver's log, and the fsync waits for that one.
+  const bool is_log_covered = is_as_opened && file->use().writer_count > 0;
+  if (!is_log_covered && !meta_.is_all_durable()) syncs.push_back(sync_metadata_of_others());
   std::vector<Range> listed(ranges.begin(), ranges.end());
   syncs.push_back(syncer_.sync_ranges(file->inode, std::move(listed), std::move(fresh)));
   const std::vector<Result<void>> results = co_await all_of(loop_, std::move(syncs));

@@ -147,7 +147,8 @@ bool Syncer::is_range_synced(Range range, const std::set<Slot>& synced) const {
          std::ranges::all_of(slots, [&](Slot slot) { return synced.contains(slot) || !servers_.is_reachable(slot); });
 }
 
-Task<Result<void>> Syncer::sync_ranges(InodeNumber inode, std::vector<Range> ranges, std::set<Range> fresh) {
+Task<Result<void>> Syncer::sync_ranges(InodeNumber inode, std::vector<Range> ranges, std::set<Range> fresh,
+                                       std::function<bool()> is_superseded) {
   const Duration attempt_max = fresh.empty() ? timing::kDataSyncEvery : timing::kWriteResendAfter;
   // Until then, another replica may return or the failed one may be replaced.
   const Time disk_errors_count_from = loop_.now() + 2 * timing::kDataSyncEvery;
@@ -181,7 +182,7 @@ Task<Result<void>> Syncer::sync_ranges(InodeNumber inode, std::vector<Range> ran
         co_return retry.error("no replica could sync the file");
     }
     std::erase_if(ranges, [&](Range range) { return !fresh.contains(range) || is_range_synced(range, synced); });
-    if (ranges.empty()) break;
+    if (ranges.empty() || (is_superseded && is_superseded())) break;
     awaited = servers_.slots_of(ranges.front());
     const std::vector<protocol::Channel::Use> connections = use_replicas(servers_, ranges.front());
     servers_.expect_new_lists();

@@ -14,6 +14,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -45,8 +46,9 @@ class Syncer {
   /// For the writes of other mounts, whose log positions this mount does not know: the reachable replicas of these
   /// ranges sync all that they have. For the ranges in `fresh` it waits until they have, and until each has such a
   /// replica. The replicas of the other ranges are asked once. Io if no replica of a range has synced and one has a
-  /// disk error.
-  Task<Result<void>> sync_ranges(InodeNumber inode, std::vector<Range> ranges, std::set<Range> fresh);
+  /// disk error. The wait also ends, without an error, once `is_superseded` returns true.
+  Task<Result<void>> sync_ranges(InodeNumber inode, std::vector<Range> ranges, std::set<Range> fresh,
+                                 std::function<bool()> is_superseded = nullptr);
   /// Call it when the writes of other mounts are durable, up to this OpenFile::changes_heard().
   static void record_changes_synced(const File& file, std::uint64_t heard) {
     file->changes_synced_ = std::max(file->changes_synced_.value_or(0), heard);

@@ -87,10 +87,14 @@ TEST_CASE("fsync does not take a file for old and synced while the mount hears o
   scope.spawn(sim::detail::keep_result(mounted.filesystem->fsync(file.handle, true), &synced));
   cluster.world.run_for(20s);
   REQUIRE_FALSE(synced.has_value());
-  for (FakeStore& store : cluster.stores) store.sync_refusal.reset();
-  REQUIRE(cluster.world.run_until([&] { return synced.has_value(); }, 20s));
+  const bool do_dataservers_return = GENERATE(true, false);
+  if (do_dataservers_return)
+    for (FakeStore& store : cluster.stores) store.sync_refusal.reset();
+  else
+    cluster.names.tells_changes = true;  // The mount then learns that the file is empty.
+  REQUIRE(cluster.world.run_until([&] { return synced.has_value(); }, 60s));
   CHECK(synced->ok());
-  CHECK(cluster.stores[0].synced == cluster.stores[0].position);
+  CHECK((cluster.stores[0].synced == cluster.stores[0].position) == do_dataservers_return);
 }
 
 }  // namespace
