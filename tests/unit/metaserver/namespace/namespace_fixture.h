@@ -45,7 +45,7 @@ class NamespaceFixture {
     reopen();
     apply(BeginEpoch{.start = {1, 1}, .level = level, .is_log_whole = true});
     apply(cluster_of(kDataservers));
-    if (settings.is_installed && level >= 18) install();
+    if (chosen.is_installed && level >= 18) install();
     apply(OpenSession{kSession, "test"});
     apply(OpenSession{kOtherSession, "other"});
   }
@@ -205,7 +205,7 @@ class NamespaceFixture {
     return entries;
   }
 
-  const ChosenSettings settings{kDataservers};
+  const ChosenSettings chosen{kDataservers};
   sim::Scheduler scheduler;
   sim::SimLoop loop{scheduler, 1};
   sim::SimKvFactory factory{loop, 1};
@@ -220,17 +220,17 @@ class NamespaceFixture {
  private:
   void install() {
     SetRedundancy root{.directory = kRootInode,
-                       .block_size = settings.block_size,
-                       .copy_count = settings.copy_count,
-                       .write_min = settings.write_min,
+                       .block_size = chosen.block_size,
+                       .copy_count = chosen.copy_count,
+                       .write_min = chosen.write_min,
                        .servers = {},
-                       .stripe_blocks = settings.stripe_blocks,
-                       .audit = settings.audit};
+                       .stripe_blocks = chosen.stripe_blocks,
+                       .audit = chosen.audit};
     for (Slot slot = 0; slot < kDataservers; ++slot) root.servers.push_back(slot);
     REQUIRE(apply(root).code == ErrorCode::Ok);
     REQUIRE(apply(EndFollowing{.folder = kRootInode, .since = names->applied_index()}).code == ErrorCode::Ok);
     REQUIRE(apply(CountNames{UINT32_MAX}).code == ErrorCode::Ok);
-    const std::int64_t trash = std::chrono::nanoseconds(settings.trash).count();
+    const std::int64_t trash = std::chrono::nanoseconds(chosen.trash).count();
     REQUIRE(apply(SetFolder{kRootInode, {.trash = trash}}).code == ErrorCode::Ok);
   }
 
