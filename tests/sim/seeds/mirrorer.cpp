@@ -184,6 +184,11 @@ void Mirrorer::judge(Direction& direction, const Reports& reports, Time begun, b
     direction.needs_force = true;
     return;
   }
+  // specification/mirror.md: "A source above a target is not passed on either while that target is partly received."
+  const bool is_held_back = why.find("has only partly received") != std::string::npos;
+  if (journal_.excuse(direction.is_outward && inward_.is_interrupted && is_held_back,
+                      "a mirror does not pass on a partly received folder"))
+    return;
   // specification/mirror.md: "A target that is full keeps its snapshots."
   if (journal_.excuse(code == ErrorCode::NoSpace && journal_.full_disk_at + kFaultFeltFor >= begun,
                       "a mirror meets a full disk"))
