@@ -70,7 +70,7 @@ Task<Outcome> restore_version(FolderCommand command, folder_op::RestoreVersion r
   if (!reply.ok()) co_return complain(reply.error());
   const protocol::TrashEntry& entry = reply->entries.at(0);
   std::string line =
-      fmt::format("{}: version {} is back, as it was modified at {}. What it has replaced is version 1 now.\n",
+      fmt::format("{}: version {} is back, as it was modified at {}. The replaced content is now version 1.\n",
                   as_one_line(command.target.path), restore.version, moment_text(entry.mtime));
   co_return command.done(TrashEntryJson{*reply, entry}, std::move(line));
 }

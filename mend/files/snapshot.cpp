@@ -32,7 +32,7 @@ std::string schedule_text(const protocol::Schedule& schedule) {
     if (count > 0) kept += fmt::format("{}{} {}", kept.empty() ? "" : ", ", count, word);
   if (kept.empty()) return "no snapshots are scheduled";
   if (schedule.hold == 0) return "the schedule keeps " + kept;
-  return fmt::format("the schedule keeps {}. It holds each for {}, or as long as it keeps it if that is shorter", kept,
+  return fmt::format("the schedule keeps {}. Each snapshot is held for {}, or until it expires if that is sooner", kept,
                      time_span_text(schedule.hold));
 }
 

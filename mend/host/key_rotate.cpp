@@ -55,7 +55,7 @@ Task<Result<std::string>> begin_rotation(Servers* servers, std::string file, boo
   }
   MENDFS_CO_TRY(const TokenRecord record, make_token(file, server, view.metaservers(), servers->loop().wall_now()));
   co_return fmt::format(
-      "This host has {} new key. Until {}, type as root on every other host, also on those that only mount:\n\n"
+      "This host has {} new key. Until {}, type as root on every other host and on every client:\n\n"
       "    mend join {}\n\nThe old key works until you type: mend key rotate --finish\n",
       has_begun ? "the" : "a", end_of_token(record), record.token.text());
 }
