@@ -5,6 +5,8 @@
 //
 //   const OriginalLayout original_layout;                     // in a TEST_CASE
 //   TEST_CASE_METHOD(InOriginalLayout<Fixture>, "...")
+//
+// A test that counts on only one of the original settings uses NoTrash, TwoCopies, ReadAudit or SmallBlocks instead.
 #pragma once
 
 #include <catch2/catch.hpp>
@@ -39,13 +41,14 @@ inline TestSettings installed_test_settings(std::uint32_t host_count) {
           .trash = std::chrono::hours(mend::kProtectedTrashHours)};
 }
 
-/// While this object lives, new fixtures have 512-byte blocks, two copies, round robin, the read audit and no trash.
-class OriginalLayout {
+/// While an object of this type lives, new fixtures deviate from the installed settings in the way that `Tag` names.
+template <class Tag>
+class Deviation {
  public:
-  OriginalLayout() { ++count(); }
-  ~OriginalLayout() { --count(); }
-  OriginalLayout(const OriginalLayout&) = delete;
-  OriginalLayout& operator=(const OriginalLayout&) = delete;
+  Deviation() { ++count(); }
+  ~Deviation() { --count(); }
+  Deviation(const Deviation&) = delete;
+  Deviation& operator=(const Deviation&) = delete;
 
   static bool is_wanted() { return count() > 0; }
 
@@ -56,8 +59,20 @@ class OriginalLayout {
   }
 };
 
+/// The test runs only once: with 512-byte blocks, two copies, round robin, the read audit and no trash.
+using OriginalLayout = Deviation<struct OriginalLayoutTag>;
+// Each of these takes one setting from the original layout. The test still runs twice.
+using NoTrash = Deviation<struct NoTrashTag>;
+using TwoCopies = Deviation<struct TwoCopiesTag>;
+using ReadAudit = Deviation<struct ReadAuditTag>;
+using SmallBlocks = Deviation<struct SmallBlocksTag>;
+
 template <class Fixture>
 struct InOriginalLayout : private OriginalLayout, Fixture {};
+template <class Fixture>
+struct WithNoTrash : private NoTrash, Fixture {};
+template <class Fixture>
+struct WithTwoCopies : private TwoCopies, Fixture {};
 
 /// A member of a fixture. It makes Catch2 run the test once for each layout, and names the layout in each failure.
 /// Fixtures that live at the same time have the same layout.
@@ -65,7 +80,7 @@ class ChosenSettings : public TestSettings {
  public:
   /// Stripes and a read without the audit exist since format version 18.
   explicit ChosenSettings(std::uint32_t host_count, Level level = kLevel)
-      : TestSettings(level >= 18 && is_turn_of_installed() ? installed_test_settings(host_count) : TestSettings{}) {
+      : TestSettings(level >= 18 && is_turn_of_installed() ? wanted(host_count) : TestSettings{}) {
     living().push_back(this);
   }
   ~ChosenSettings() { std::erase(living(), this); }
@@ -79,6 +94,15 @@ class ChosenSettings : public TestSettings {
   static std::vector<const TestSettings*>& living() {
     static std::vector<const TestSettings*> all;
     return all;
+  }
+  static TestSettings wanted(std::uint32_t host_count) {
+    const TestSettings original;
+    TestSettings settings = installed_test_settings(host_count);
+    if (NoTrash::is_wanted()) settings.trash = original.trash;
+    if (TwoCopies::is_wanted()) settings.copy_count = settings.write_min = original.copy_count;
+    if (ReadAudit::is_wanted()) settings.audit = original.audit;
+    if (SmallBlocks::is_wanted()) settings.block_size = original.block_size;
+    return settings;
   }
   static bool is_turn_of_installed() {
     if (OriginalLayout::is_wanted()) return false;
@@ -110,5 +134,14 @@ inline BlockRun run_in(const Layout& layout, BlockIndex first, std::uint32_t cou
   return {striping.block_at(static_cast<std::uint32_t>(first % layout.slot_count), first / layout.slot_count), striping,
           count};
 }
+
+/// The same for a file with three columns and the settings of the running test.
+inline BlockRun test_run(BlockIndex first, std::uint32_t count) { return run_in(test_layout(3), first, count); }
+inline BlockIndex test_block(BlockIndex block) { return test_run(block, 1).first; }
+/// Returns the offset in that file at which the block begins.
+inline std::uint64_t test_offset(BlockIndex block) { return test_block(block) * test_block_size(); }
+
+/// Returns how many whole blocks fit into `size` bytes.
+inline std::uint32_t test_blocks_in(std::uint64_t size) { return static_cast<std::uint32_t>(size / test_block_size()); }
 
 }  // namespace mendfs

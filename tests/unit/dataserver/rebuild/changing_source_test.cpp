@@ -36,7 +36,7 @@ struct ListedPull {
 TEST_CASE_METHOD(ListedPull, "blocks that are cut off before they are fetched do not read as zeros", "[rebuild]") {
   CutRecord record;
   record.inode = 10;
-  record.cuts.add({1, std::uint64_t{4} * test_block_size()});
+  record.cuts.add({1, test_offset(3) + test_block_size()});
   REQUIRE(ring.server(0).store->add_cuts(record).ok());
   finish();
   CHECK(pull->source_was_complete());

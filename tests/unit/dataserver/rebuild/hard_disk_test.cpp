@@ -12,13 +12,13 @@ namespace mendfs::test::hard_disk_test {
 /// Server 1 begins empty, and has to fetch 64 MiB from server 0.
 struct LargeRebuild {
   static constexpr std::uint64_t kRuns = 64;
-  static constexpr std::uint64_t kBlocksInRun = 2048;
+  static std::uint64_t blocks_in_run() { return test_blocks_in(1U << 20); }
 
   LargeRebuild() {
     attach_rebuild(ring);
     REQUIRE(ring.become_ready());
-    const std::string bytes(kBlocksInRun * test_block_size(), 'x');
-    for (std::uint64_t run = 0; run < kRuns; ++run) REQUIRE(ring.write(10, 3 * run * kBlocksInRun, bytes).ok());
+    const std::string bytes(blocks_in_run() * test_block_size(), 'x');
+    for (std::uint64_t run = 0; run < kRuns; ++run) REQUIRE(ring.write(10, 3 * run * blocks_in_run(), bytes).ok());
     wipe(ring, 1);
     ring.start(1, false);
     ring.process(0).disk().set_fault([this](sim::DiskOperation operation, const std::string& name) {
@@ -28,7 +28,7 @@ struct LargeRebuild {
     ring.process(0).disk().set_latency(20ms, 20ms);
     REQUIRE(ring.world.run_until([&] { return ring.server(1).replica && fetched_runs() > 0; }));
   }
-  std::uint64_t fetched_runs() { return ring.server(1).store->block_count(Range{0}) / kBlocksInRun; }
+  std::uint64_t fetched_runs() { return ring.server(1).store->block_count(Range{0}) / blocks_in_run(); }
 
   std::uint64_t reads = 0;
   Ring ring;

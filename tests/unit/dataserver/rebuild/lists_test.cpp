@@ -62,7 +62,7 @@ void leave_unacknowledged(Ring& ring, BlockIndex block) {
   Run run;
   run.header.inode = 10;
   run.header.layout = ring.file(10).layout;
-  run.header.blocks = {block, 3, 1};
+  run.header.blocks = test_run(block, 1);
   run.header.copy = 1;
   run.header.version = {source.newest(kRange).term, source.newest(kRange).count + 1};
   run.header.writer = {{8, 8}, 1};
@@ -120,6 +120,7 @@ TEST_CASE("a holder that returns may be killed or lose power at any moment", "[r
 }
 
 TEST_CASE("a holder that lost power is complete without one that has left for good", "[rebuild][lists]") {
+  const TwoCopies two_copies;
   Ring ring;
   attach_rebuild(ring);
   REQUIRE(ring.become_ready());
@@ -181,7 +182,7 @@ TEST_CASE("what the first source cannot read is had from another holder", "[rebu
   attach_rebuild(ring);
   REQUIRE(ring.become_ready());
   write_files(ring, 1, 9);
-  REQUIRE(sim::run(ring.world, ring.server(0).store->damage(10, {3, 3, 1}, store::DamageMode::Flip, 1)).ok());
+  REQUIRE(sim::run(ring.world, ring.server(0).store->damage(10, test_run(3, 1), store::DamageMode::Flip, 1)).ok());
   wipe(ring, 1);
   ring.kill(2);
   ring.start(1, false);

@@ -65,6 +65,7 @@ TEST_CASE("a server that lost a write with its power learns of the cut that hide
 }
 
 TEST_CASE("clients can sync what they have written while another range waits for a dead server", "[rebuild]") {
+  const TwoCopies two_copies;
   Ring ring;
   attach_rebuild(ring);
   REQUIRE(ring.become_ready());
@@ -90,6 +91,7 @@ TEST_CASE("clients can sync what they have written while another range waits for
 }
 
 TEST_CASE("only holders that lose power together may lose un-synced bytes, and they know it", "[rebuild]") {
+  const TwoCopies two_copies;
   constexpr Range kRange{0};  // slots 0 and 1
   Ring ring;
   attach_rebuild(ring);

@@ -64,6 +64,7 @@ void punch(Ring& ring, InodeNumber inode, BlockIndex first, std::uint32_t count)
 }
 
 TEST_CASE("a rebuild reads each record once, in the order of the log, and seldom syncs", "[rebuild]") {
+  const TwoCopies two_copies;
   constexpr std::size_t kRecords = 48;
   constexpr std::size_t kRecordSize = 256 << 10;
   Ring ring;
@@ -155,6 +156,7 @@ TEST_CASE("while it is rebuilt a dataserver does not know, and takes writes", "[
 }
 
 TEST_CASE("a part of a block whose only copy is damaged is not merged with nothing during a rebuild", "[rebuild]") {
+  const TwoCopies two_copies;
   Ring ring;
   attach_rebuild(ring);
   REQUIRE(ring.become_ready());
@@ -164,7 +166,7 @@ TEST_CASE("a part of a block whose only copy is damaged is not merged with nothi
   ring.start(1, false);
   REQUIRE(ring.become_ready());
   // Block 1 is its own; the other copy is on slot 2.
-  REQUIRE(sim::run(ring.world, ring.server(2).store->damage(10, {1, 3, 1}, store::DamageMode::Flip, 1)).ok());
+  REQUIRE(sim::run(ring.world, ring.server(2).store->damage(10, test_run(1, 1), store::DamageMode::Flip, 1)).ok());
   CHECK(ring.write(10, 1, "new", 0).code() == ErrorCode::Io);
   REQUIRE(ring.write(10, 1, content(10, 100)).ok());
   CHECK(ring.read(2, 10, 1)->bytes == content(10, 100));
@@ -208,12 +210,13 @@ TEST_CASE("writes during a rebuild are all there afterwards", "[rebuild]") {
 }
 
 TEST_CASE("what the only source cannot verify is lost after a rebuild, and nothing else", "[rebuild]") {
+  const TwoCopies two_copies;
   Ring ring;
   attach_rebuild(ring);
   REQUIRE(ring.become_ready());
   write_files(ring, 1, 12);
   // Range 0: slots 0 and 1.
-  REQUIRE(sim::run(ring.world, ring.server(0).store->damage(10, {3, 3, 1}, store::DamageMode::Flip, 1)).ok());
+  REQUIRE(sim::run(ring.world, ring.server(0).store->damage(10, test_run(3, 1), store::DamageMode::Flip, 1)).ok());
   wipe(ring, 1);
   ring.start(1, false);
   REQUIRE(ring.until_complete(1));
@@ -224,6 +227,7 @@ TEST_CASE("what the only source cannot verify is lost after a rebuild, and nothi
 }
 
 TEST_CASE("two neighbours wiped together lose their common range, visibly", "[rebuild]") {
+  const TwoCopies two_copies;
   Ring ring;
   attach_rebuild(ring);
   REQUIRE(ring.become_ready());
@@ -338,6 +342,7 @@ TEST_CASE("a store is no source until the metaserver has seen that it is no old 
 }
 
 TEST_CASE("servers that all lost power say what they had kept of it", "[rebuild]") {
+  const TwoCopies two_copies;
   Ring ring;
   attach_rebuild(ring);
   REQUIRE(ring.become_ready());

@@ -136,7 +136,7 @@ TEST_CASE("what only the primary has is forwarded", "[direct_write]") {
   SECTION("when the client asks for it") {
     const WriteReply reply = writes.write('b', kSession, test_block_size(), true, request.id.sequence);
     CHECK(reply.version == promise.version);
-    CHECK(reply.holders.size() == 2);
+    CHECK(reply.holders.size() == ring.settings.copy_count);
     writes.check('b');
   }
   CHECK(writes.is_committed(promise.version));
@@ -323,6 +323,7 @@ TEST_CASE("a first write is older than all other writes to its file", "[direct_w
 }
 
 TEST_CASE("a holder refuses direct writes that its primary would have to order or to refuse", "[direct_write]") {
+  const TwoCopies two_copies;
   Ring ring;
   Writes writes(ring);
   PromisedVersion promise = writes.promise();

@@ -26,7 +26,7 @@ Run unacknowledged(const Layout& layout, Version version) {
   Run run;
   run.header.inode = kFile;
   run.header.layout = layout;
-  run.header.blocks = {0, layout.slot_count, 1};
+  run.header.blocks = run_in(layout, 0, 1);
   run.header.version = version;
   run.header.writer = {{9, 9}, 1};
   run.header.last_size = test_block_size();
@@ -190,6 +190,7 @@ TEST_CASE("a direct write counts only if its client knows the present holders", 
 }
 
 TEST_CASE("where writes go on without a holder, clients read only while the metaserver is heard of", "[lists]") {
+  const TwoCopies two_copies;
   Ring ring;
   REQUIRE(ring.become_ready());
   REQUIRE(ring.write(kFile, 0, old_block()).ok());
@@ -225,7 +226,7 @@ TEST_CASE("what a holder has that was away, and nobody was told of, is never see
   // Not by a handshake, not by a repair.
   RepairRequest repair;
   repair.file = ring.file(kFile);
-  repair.blocks.push_back({0, 3, 1});
+  repair.blocks.push_back(test_run(0, 1));
   REQUIRE(sim::run(ring.world, ring.channel(1).call(repair, std::vector<Buffer>(), ring.soon())).ok());
   const auto check = [&](Slot slot) {
     const Result<BlockRead> read = ring.read(slot, kFile, 0);
@@ -310,7 +311,8 @@ TEST_CASE("a block that is lost stays so when it is written anew", "[lists]") {
   REQUIRE(ring.become_ready());
   REQUIRE(ring.write(kFile, 0, old_block()).ok());
   for (const Slot slot : {1u, 2u})
-    REQUIRE(sim::run(ring.world, ring.server(slot).store->damage(kFile, {0, 3, 1}, store::DamageMode::Flip, 1)).ok());
+    REQUIRE(
+        sim::run(ring.world, ring.server(slot).store->damage(kFile, test_run(0, 1), store::DamageMode::Flip, 1)).ok());
   const Run stray = unacknowledged(ring.file(kFile).layout, {ring.server(0).store->superblock().term_confirmed, 99});
   REQUIRE(ring.server(0).store->append(std::span(&stray, 1), store::SpaceUse::Normal).ok());
   ring.change(kRange, {1, 2});
@@ -326,7 +328,7 @@ TEST_CASE("a block that is lost stays so when it is written anew", "[lists]") {
   holder.role = Role::Dataserver;
   REQUIRE(sim::run(ring.world, ring.server(1).replica->serve(request, Buffer(), holder)).ok());
   for (const Slot slot : {1u, 2u}) CHECK(ring.read(slot, kFile, 0, ReadMode::Digest)->state == BlockState::Lost);
-  CHECK(ring.server(0).store->find(kFile, {0, 3, 1})->front().state == BlockState::Lost);
+  CHECK(ring.server(0).store->find(kFile, test_run(0, 1))->front().state == BlockState::Lost);
 }
 
 TEST_CASE("whatever becomes of the lists, no acknowledged write is lost or undone", "[lists]") {
@@ -380,7 +382,7 @@ TEST_CASE("a server that has left one list still answers for the other ranges of
   Ring ring;
   REQUIRE(ring.become_ready());
   for (const BlockIndex block : {0U, 1U}) REQUIRE(ring.write(kFile, block, old_block()).ok());
-  ReadRequest request{ring.file(kFile), {{ReadMode::Data, {0, 3, 1}}, {ReadMode::Data, {1, 3, 1}}}};
+  ReadRequest request{ring.file(kFile), {{ReadMode::Data, test_run(0, 1)}, {ReadMode::Data, test_run(1, 1)}}};
   ring.change(kRange, {0});
   ring.tell_all();
   const auto answer =

@@ -39,9 +39,9 @@ TEST_CASE("whoever asks for a number that was moved is sent to the file's inode"
   CHECK(ring.write(kFile, 0, bytes).code() == ErrorCode::Stale);
   CHECK(ring.read(0, kFile, 0).code() == ErrorCode::Stale);
   CHECK(call(MapRequest{file, 0}).code() == ErrorCode::Stale);
-  CHECK(call(RepairRequest{file, {{0, 3, 1}}}).code() == ErrorCode::Stale);
+  CHECK(call(RepairRequest{file, {test_run(0, 1)}}).code() == ErrorCode::Stale);
   AuditRequest audit;
-  audit.files.push_back({file, {{0, 3, 1}}});
+  audit.files.push_back({file, {test_run(0, 1)}});
   CHECK_FALSE(call(std::move(audit))->reply.files.front().is_known);
   // It is not taken, so the client sends it as an ordinary write.
   const WriteRequest write = ring.write_request(file, 0, bytes);
@@ -99,7 +99,7 @@ TEST_CASE("another holder learns where the bytes of a file are now", "[replica]"
   SECTION("when it repairs a block") {
     RepairRequest repair;
     repair.file = ring.file(kFile);
-    repair.blocks.push_back({0, 3, 1});
+    repair.blocks.push_back(test_run(0, 1));
     REQUIRE(sim::run(ring.world, ring.channel(1).call(repair, std::vector<Buffer>(), ring.soon())).ok());
   }
   CHECK(place_at(ring, 1) == moved().moved_to);
@@ -112,7 +112,7 @@ TEST_CASE("nothing is written anew of a file that is gone", "[replica]") {
   const std::string bytes = filled(test_block_size(), 'a');
   REQUIRE(ring.write(kFile, 0, bytes).ok());
   RunSummary newer;
-  newer.header = sim::run(ring.world, ring.server(0).store->fetch(kFile, BlockRun{0, 3, 1}))->runs.front().header;
+  newer.header = sim::run(ring.world, ring.server(0).store->fetch(kFile, test_run(0, 1)))->runs.front().header;
   newer.header.version.count += 10;
   if (GENERATE(false, true)) {
     record_move(ring, 0);

@@ -20,9 +20,9 @@ TEST_CASE("each holder says where data is", "[replica]") {
   };
   for (const Slot slot : {0u, 1u}) {
     const std::vector<RangeMap> ranges = ask(slot);
-    REQUIRE(ranges.size() == 2);
+    REQUIRE(ranges.size() == ring.settings.copy_count);
     for (const RangeMap& map : ranges) {
-      CHECK(map.data == (map.range == Range{0} ? std::vector<BlockRun>{{3, 3, 2}} : std::vector<BlockRun>()));
+      CHECK(map.data == (map.range == Range{0} ? std::vector<BlockRun>{test_run(3, 2)} : std::vector<BlockRun>()));
       CHECK(map.known_until == RangeMap::kAll);
     }
   }
@@ -37,15 +37,15 @@ TEST_CASE("a store without a free byte serves a file whose truncation it cannot 
   for (const ReadMode mode : {ReadMode::Data, ReadMode::Digest}) {
     ReadRequest read;
     read.file = ring.file(5);
-    read.file.cuts.add({1, 3 * test_block_size() + 10});
-    read.parts.push_back({mode, {0, 3, 3}});
+    read.file.cuts.add({1, test_offset(3) + 10});
+    read.parts.push_back({mode, test_run(0, 3)});
     auto answer = sim::run(ring.world, ring.channel(0).call(std::move(read), std::vector<Buffer>(), ring.soon()));
     REQUIRE(answer.ok());
     CHECK(ring.server(0).store->cuts(5)->cuts.number() == 0);
     REQUIRE(answer->reply.runs.size() == 2);
     CHECK(answer->reply.runs[0].digests == digests_of(bytes_of(expected), test_block_size()));
     CHECK(answer->reply.runs[1].state == BlockState::Absent);
-    CHECK(answer->reply.runs[1].blocks == BlockRun{6, 3, 1});
+    CHECK(answer->reply.runs[1].blocks == test_run(6, 1));
     CHECK(text_of(answer->data) == (mode == ReadMode::Data ? expected : std::string()));
   }
 }
@@ -56,18 +56,18 @@ TEST_CASE("a store without a free byte says where the bytes are after a truncati
   REQUIRE(ring.write(5, 0, filled(3 * test_block_size(), 'a')).ok());
   ring.process(0).disk().set_capacity(0);
   FileRef file = ring.file(5);
-  file.cuts.add({1, 3 * test_block_size() + 10});
+  file.cuts.add({1, test_offset(3) + 10});
 
   const Result<std::vector<std::uint64_t>> sizes = ring.server(0).replica->extents({file});
   REQUIRE(sizes.ok());
-  CHECK(sizes->front() == 3 * test_block_size() + 10);
-  const Result<std::uint64_t> gap = ring.server(0).replica->first_gap(file, 3 * test_block_size());
+  CHECK(sizes->front() == test_offset(3) + 10);
+  const Result<std::uint64_t> gap = ring.server(0).replica->first_gap(file, test_offset(3));
   REQUIRE(gap.ok());
-  CHECK(*gap == 3 * test_block_size() + 10);
+  CHECK(*gap == test_offset(3) + 10);
   auto map = sim::run(ring.world, ring.channel(0).call(MapRequest{file, 0}, std::vector<Buffer>(), ring.soon()));
   REQUIRE(map.ok());
   REQUIRE(map->reply.ranges.front().range == Range{0});
-  CHECK(map->reply.ranges.front().data == std::vector<BlockRun>{{0, 3, 2}});
+  CHECK(map->reply.ranges.front().data == std::vector<BlockRun>{test_run(0, 2)});
   CHECK(ring.server(0).store->cuts(5)->cuts.number() == 0);
 }
 
@@ -77,7 +77,7 @@ TEST_CASE("a store without a free byte heeds a truncation that it has missed bef
   REQUIRE(ring.write(5, 0, filled(3 * test_block_size(), 'a')).ok());
   FileRef file = ring.file(5);
   file.cuts.add({2, 100 * test_block_size()});
-  REQUIRE(ring.server(0).replica->extents({file}).value().front() == 7 * test_block_size());
+  REQUIRE(ring.server(0).replica->extents({file}).value().front() == test_offset(6) + test_block_size());
   ring.process(0).disk().set_capacity(0);
   file.cuts.add({1, 10});
   CHECK(ring.server(0).replica->extents({file}).value().front() == 10);

@@ -7,15 +7,17 @@
 namespace mendfs::test {
 
 TEST_CASE("repair mends a flipped bit from the other copy, once", "[repairer]") {
+  const TwoCopies two_copies;
   for (Slot damaged : {0u, 1u}) {
     Ring ring;
     REQUIRE(ring.become_ready());
     REQUIRE(ring.write(5, 0, filled(3 * test_block_size(), 'a')).ok());
-    REQUIRE(sim::run(ring.world, ring.server(damaged).store->damage(5, {3, 3, 1}, store::DamageMode::Flip, 1)).ok());
+    REQUIRE(
+        sim::run(ring.world, ring.server(damaged).store->damage(5, test_run(3, 1), store::DamageMode::Flip, 1)).ok());
     CHECK(ring.read(damaged, 5, 3, ReadMode::Digest)->state == BlockState::Bad);
     RepairRequest request;
     request.file = ring.file(5);
-    request.blocks.push_back({0, 3, 3});
+    request.blocks.push_back(test_run(0, 3));
     for (std::uint64_t expected : {1u, 0u}) {
       auto answer = sim::run(ring.world, ring.channel(damaged).call(request, std::vector<Buffer>(), ring.soon()));
       REQUIRE(answer.ok());
@@ -26,7 +28,7 @@ TEST_CASE("repair mends a flipped bit from the other copy, once", "[repairer]") 
     CHECK(ring.server(damaged).replica->status().blocks_mended == 1);
     const std::vector<replication::DamageEvent> events = ring.server(damaged).replica->events().after(0, 10);
     REQUIRE(events.size() == 1);
-    CHECK(events[0].first == 3);
+    CHECK(events[0].first == test_block(3));
     CHECK(events[0].what == std::string("damaged"));
     CHECK(events[0].source == 1 - damaged);
   }
@@ -36,7 +38,7 @@ TEST_CASE("a damaged block is mended although its file has changed since it was 
   Ring ring;
   REQUIRE(ring.become_ready());
   REQUIRE(ring.write(5, 0, filled(3 * test_block_size(), 'a')).ok());
-  REQUIRE(sim::run(ring.world, ring.server(1).store->damage(5, {3, 3, 1}, store::DamageMode::Flip, 1)).ok());
+  REQUIRE(sim::run(ring.world, ring.server(1).store->damage(5, test_run(3, 1), store::DamageMode::Flip, 1)).ok());
   const FileRef as_read = ring.file(5);
   CutRecord cut;
   cut.inode = 5;
@@ -44,29 +46,31 @@ TEST_CASE("a damaged block is mended although its file has changed since it was 
   for (Slot slot : {0u, 1u}) REQUIRE(ring.server(slot).store->add_cuts(cut).ok());
   SECTION("before the copies are compared") {
     AuditRequest request;
-    request.files.push_back({as_read, {{0, 3, 3}}});
+    request.files.push_back({as_read, {test_run(0, 3)}});
     const auto answer = sim::run(ring.world, ring.channel(1).call(request, std::vector<Buffer>(), ring.soon()));
     REQUIRE(answer.ok());
     CHECK_FALSE(answer->reply.files.at(0).is_known);
   }
   SECTION("before the repair is asked for") {
-    const RepairRequest request{as_read, {{0, 3, 3}}};
+    const RepairRequest request{as_read, {test_run(0, 3)}};
     const auto answer = sim::run(ring.world, ring.channel(1).call(request, std::vector<Buffer>(), ring.soon()));
     CHECK(answer.code() == ErrorCode::Stale);
   }
-  const auto own = sim::run(ring.world, ring.server(1).store->read(5, {3, 3, 1}, store::ReadWhat::VerifiedDigests));
+  const auto own =
+      sim::run(ring.world, ring.server(1).store->read(5, test_run(3, 1), store::ReadWhat::VerifiedDigests));
   CHECK(own->front().state == BlockState::Data);
 }
 
 TEST_CASE("a block that is bad on both copies stays bad and is not invented", "[repairer]") {
+  const TwoCopies two_copies;
   Ring ring;
   REQUIRE(ring.become_ready());
   REQUIRE(ring.write(5, 0, filled(test_block_size(), 'a')).ok());
   for (Slot slot : {0u, 1u})
-    REQUIRE(sim::run(ring.world, ring.server(slot).store->damage(5, {0, 3, 1}, store::DamageMode::Flip, 1)).ok());
+    REQUIRE(sim::run(ring.world, ring.server(slot).store->damage(5, test_run(0, 1), store::DamageMode::Flip, 1)).ok());
   RepairRequest request;
   request.file = ring.file(5);
-  request.blocks.push_back({0, 3, 1});
+  request.blocks.push_back(test_run(0, 1));
   auto answer = sim::run(ring.world, ring.channel(0).call(request, std::vector<Buffer>(), ring.soon()));
   REQUIRE(answer.ok());
   CHECK(answer->reply.repaired == 0);

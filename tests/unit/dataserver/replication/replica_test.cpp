@@ -10,6 +10,7 @@
 namespace mendfs::test {
 
 TEST_CASE("a write is on both copies when it is answered", "[replica]") {
+  const TwoCopies two_copies;
   Ring ring;
   REQUIRE(ring.become_ready());
   const std::string bytes = filled(3 * test_block_size(), 'a');
@@ -204,6 +205,7 @@ TEST_CASE("a fenced session's writes are refused, another's are taken", "[replic
 }
 
 TEST_CASE("without a grant no write is taken and reads go on", "[replica]") {
+  const TwoCopies two_copies;
   Ring ring;
   REQUIRE(ring.become_ready());
   REQUIRE(ring.write(5, 0, filled(test_block_size(), 'a')).ok());
@@ -242,7 +244,7 @@ TEST_CASE("cuts decide which writes are taken and what is read", "[replica]") {
   for (Slot slot : {0u, 1u}) {
     ReadRequest read;
     read.file = cut_file;
-    read.parts.push_back({ReadMode::Data, {0, 3, 1}});
+    read.parts.push_back({ReadMode::Data, test_run(0, 1)});
     auto answer = sim::run(ring.world, ring.channel(slot).call(std::move(read), std::vector<Buffer>(), ring.soon()));
     REQUIRE(answer.ok());
     CHECK(text_of(answer->data).substr(0, expected.size()) == expected);
@@ -264,7 +266,7 @@ TEST_CASE("an audit that is refused is not answered like one of a deleted file",
   Ring ring;
   REQUIRE(ring.become_ready());
   AuditRequest request;
-  request.files.push_back({ring.file(5), {{0, 3, 17}}});
+  request.files.push_back({ring.file(5), {test_run(0, 17)}});
   request.files[0].file.layout.block_size = kBlockSizeMax;
   const auto answer = sim::run(ring.world, ring.channel(0).call(request, std::vector<Buffer>(), ring.soon()));
   CHECK(answer.code() == ErrorCode::Malformed);
@@ -279,7 +281,7 @@ TEST_CASE("an audit sums up what a read of the same blocks would give", "[replic
   const CopySum sum(42);
   AuditRequest request;
   request.seed = sum.seed();
-  request.files.push_back({ring.file(5), {{0, 3, 6}}});
+  request.files.push_back({ring.file(5), {test_run(0, 6)}});
   const auto audited = [&](Slot slot) {
     auto answer = sim::run(ring.world, ring.channel(slot).call(request, std::vector<Buffer>(), ring.soon()));
     REQUIRE(answer.ok());
@@ -300,7 +302,7 @@ TEST_CASE("an audit sums up what a read of the same blocks would give", "[replic
     CHECK(sums == expected);
     CHECK(runs.back().state == BlockState::Absent);
   }
-  REQUIRE(sim::run(ring.world, ring.server(1).store->damage(5, {9, 3, 1}, store::DamageMode::Flip, 1)).ok());
+  REQUIRE(sim::run(ring.world, ring.server(1).store->damage(5, test_run(9, 1), store::DamageMode::Flip, 1)).ok());
   std::vector<std::uint64_t> damaged;
   for (const AuditRun& run : audited(1)) damaged.insert(damaged.end(), run.sums.begin(), run.sums.end());
   REQUIRE(damaged.size() == expected.size());
@@ -340,7 +342,7 @@ TEST_CASE("a durable write survives a power cut of both holders", "[replica]") {
     request.durable = true;
     REQUIRE(sim::run(ring.world, ring.send(std::move(request), bytes, ring.soon())).ok());
     for (Slot slot : {0u, 1u}) {
-      Result<std::vector<store::Piece>> found = ring.server(slot).store->find(5, {0, 3, 4});
+      Result<std::vector<store::Piece>> found = ring.server(slot).store->find(5, test_run(0, 4));
       REQUIRE(found.ok());
       CHECK(found->front().state == BlockState::Data);
       CHECK(ring.server(slot).store->durable() >= ring.server(slot).store->position());

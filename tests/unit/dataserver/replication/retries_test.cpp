@@ -16,7 +16,7 @@ Run stored_part(const WriteId& writer, BlockIndex block, Version version) {
   Run run;
   run.header.inode = kFile;
   run.header.layout = layout_of(3);
-  run.header.blocks = {block, 3, 1};
+  run.header.blocks = test_run(block, 1);
   run.header.version = version;
   run.header.writer = writer;
   run.header.last_size = test_block_size();
@@ -29,7 +29,7 @@ Run stored_part(const WriteId& writer, BlockIndex block, Version version) {
 struct TwoBlocks {
   explicit TwoBlocks(Ring& ring) : request(ring.write_request(ring.file(kFile), 0, new_block())) {
     request.parts.push_back(request.parts.front());
-    request.parts.back().blocks.first = 6;
+    request.parts.back().blocks.first = test_block(6);
   }
   Result<Answer<WriteRequest>> send(Ring& ring, bool retry) {
     WriteRequest copy = request;
@@ -128,7 +128,7 @@ TEST_CASE("a retry of a write that is damaged where it was stored is applied aga
     const Run run = stored_part(write.request.id, block, {1, 100});
     REQUIRE(ring.server(0).store->append(std::span(&run, 1), store::SpaceUse::Normal).ok());
   }
-  REQUIRE(sim::run(ring.world, ring.server(0).store->damage(kFile, {6, 3, 1}, store::DamageMode::Flip, 1)).ok());
+  REQUIRE(sim::run(ring.world, ring.server(0).store->damage(kFile, test_run(6, 1), store::DamageMode::Flip, 1)).ok());
   restart_primary(ring);
   REQUIRE(write.send(ring, true).ok());
   check_both_copies(ring, 0, new_block());
@@ -142,7 +142,7 @@ TEST_CASE("a retry of a write whose copy is gone from the other holder is applie
   const Result<Answer<WriteRequest>> first = write.send(ring, false);
   REQUIRE(first.ok());
   restart_primary(ring);
-  REQUIRE(sim::run(ring.world, ring.server(1).store->damage(kFile, {6, 3, 1}, store::DamageMode::Flip, 1)).ok());
+  REQUIRE(sim::run(ring.world, ring.server(1).store->damage(kFile, test_run(6, 1), store::DamageMode::Flip, 1)).ok());
   const Result<Answer<WriteRequest>> retried = write.send(ring, true);
   REQUIRE(retried.ok());
   CHECK(retried->reply.version > first->reply.version);
@@ -160,7 +160,7 @@ TEST_CASE("a retry of a write that is whole on all copies is answered, and is du
   const Result<Answer<WriteRequest>> retried = write.send(ring, true);
   REQUIRE(retried.ok());
   CHECK(retried->reply.version == first->reply.version);
-  REQUIRE(retried->reply.holders.size() == 2);
+  REQUIRE(retried->reply.holders.size() == ring.settings.copy_count);
   for (const HolderPosition& holder : retried->reply.holders) {
     // What a client asks for at its next fsync.
     CHECK(holder.position == ring.server(holder.slot).store->position());

@@ -23,17 +23,17 @@ TEST_CASE("what was appended is read back, and what never was is absent", "[stor
     const std::vector<ReadPiece> pieces = fixture.read(0, 7);
     REQUIRE(pieces.size() == 3);
     CHECK(pieces[0].state == BlockState::Absent);
-    CHECK(pieces[0].blocks == BlockRun{0, 3, 1});
+    CHECK(pieces[0].blocks == test_run(0, 1));
     CHECK(pieces[1].state == BlockState::Data);
-    CHECK(pieces[1].blocks == BlockRun{3, 3, 4});
+    CHECK(pieces[1].blocks == test_run(3, 4));
     CHECK(pieces[1].version == spec.version);
     CHECK(pieces[1].last_size == 100);
     std::string expected;
     for (std::uint32_t i = 0; i < 4; ++i) expected += expected_block(spec, i);
     CHECK(bytes_of_piece(pieces[1]) == expected);
-    CHECK(pieces[1].digests == digests_of(bytes_of(expected), 512));
+    CHECK(pieces[1].digests == digests_of(bytes_of(expected), test_block_size()));
     CHECK(pieces[2].state == BlockState::Absent);
-    CHECK(pieces[2].blocks == BlockRun{15, 3, 2});
+    CHECK(pieces[2].blocks == test_run(15, 2));
     // Blocks of the other residue classes are others.
     CHECK(fixture.read_one(4).state == BlockState::Absent);
   }
@@ -65,16 +65,17 @@ TEST_CASE("several wishes are answered as each would be alone, also beyond what 
   for (std::uint32_t i = 0; i < 40; ++i)
     fixture.append({.first = 1 + 30 * i, .count = 5, .version = {1, 10 + i}, .seed = 10 + i});
   fixture.append({.first = 1 + 1500, .count = 4, .version = {1, 60}, .kind = RunKind::Hole});
-  const std::vector<ReadWish> wishes{{{0, 3, 6000}, ReadWhat::VerifiedData},
-                                     {{1, 3, 600}, ReadWhat::VerifiedDigests},
-                                     {{2, 3, 4}, ReadWhat::Data},
-                                     {{30, 3, 1}, ReadWhat::Data}};
+  const std::vector<ReadWish> wishes{{test_run(0, 6000), ReadWhat::VerifiedData},
+                                     {test_run(1, 600), ReadWhat::VerifiedDigests},
+                                     {test_run(2, 4), ReadWhat::Data},
+                                     {test_run(30, 1), ReadWhat::Data}};
   const Result<std::vector<std::vector<ReadPiece>>> all =
       sim::run(fixture.world, fixture.store->read_all(7, std::vector<ReadWish>(wishes)));
   REQUIRE(all);
   REQUIRE(all->size() == wishes.size());
   for (std::size_t i = 0; i < wishes.size(); ++i) {
-    const std::vector<ReadPiece> alone = fixture.read(wishes[i].blocks.first, wishes[i].blocks.count, wishes[i].what);
+    const std::vector<ReadPiece> alone =
+        sim::run(fixture.world, fixture.store->read(7, wishes[i].blocks, wishes[i].what)).value();
     INFO("wish " << i);
     REQUIRE((*all)[i].size() == alone.size());
     for (std::size_t k = 0; k < alone.size(); ++k) {
@@ -114,7 +115,7 @@ TEST_CASE("impossible runs and blocks are refused", "[store]") {
   run.header.version = {};
   CHECK(fixture.store->append({&run, 1}, SpaceUse::Normal).code() == ErrorCode::Malformed);
   CHECK(fixture.store->find(7, {0, 0, 1}).code() == ErrorCode::Malformed);
-  CHECK(fixture.store->find(7, {0, 3, 0}).code() == ErrorCode::Malformed);
+  CHECK(fixture.store->find(7, test_run(0, 0)).code() == ErrorCode::Malformed);
   CHECK(fixture.store->find(7, {UINT64_MAX - 1, 3, 5}).code() == ErrorCode::Malformed);
 }
 
@@ -123,7 +124,7 @@ TEST_CASE("a cut hides what was written under a lower number, within a block too
   const RunSpec old{.first = 0, .count = 4, .version = {1, 1}, .seed = 1};  // blocks 0 3 6 9
   fixture.append(old);
   CutList cuts;
-  cuts.add({1, 3 * 512 + 10});
+  cuts.add({1, test_offset(3) + 10});
   REQUIRE(fixture.store->add_cuts({7, cuts, false}));
   const RunSpec fresh{.first = 9, .count = 1, .version = {1, 2}, .cut = 1, .seed = 2};
   fixture.append(fresh);
@@ -135,15 +136,15 @@ TEST_CASE("a cut hides what was written under a lower number, within a block too
       const std::vector<ReadPiece> pieces = fixture.read(0, 4, what);
       REQUIRE(pieces.size() == 3);
       std::string expected = expected_block(old, 0) + expected_block(old, 1).substr(0, 10);
-      expected.resize(2 * 512);
+      expected.resize(2 * test_block_size());
       CHECK(bytes_of_piece(pieces[0]) == expected);
-      CHECK(pieces[0].digests == digests_of(bytes_of(expected), 512));
+      CHECK(pieces[0].digests == digests_of(bytes_of(expected), test_block_size()));
       CHECK(pieces[0].last_size == 10);
       CHECK(pieces[1].state == BlockState::Absent);
-      CHECK(pieces[1].blocks == BlockRun{6, 3, 1});
+      CHECK(pieces[1].blocks == test_run(6, 1));
       CHECK(bytes_of_piece(pieces[2]) == expected_block(fresh, 0));
     }
-    CHECK(*fixture.store->extent(7, layout_of(3)) == 10 * 512);
+    CHECK(*fixture.store->extent(7, layout_of(3)) == test_offset(9) + test_block_size());
     CHECK(fixture.store->cuts(7)->cuts == cuts);
   }
 }
@@ -168,24 +169,24 @@ TEST_CASE("fetch gives stored runs whole, split around damage", "[store]") {
   StoreFixture fixture;
   const RunSpec spec{.first = 3, .count = 5, .version = {2, 7}, .last_size = 77, .seed = 4};
   fixture.append(spec);
-  REQUIRE(sim::run(fixture.world, fixture.store->damage(7, {9, 3, 1}, DamageMode::Flip, 1)));
-  const Result<Fetched> fetched = sim::run(fixture.world, fixture.store->fetch(7, BlockRun{0, 3, 7}));
+  REQUIRE(sim::run(fixture.world, fixture.store->damage(7, test_run(9, 1), DamageMode::Flip, 1)));
+  const Result<Fetched> fetched = sim::run(fixture.world, fixture.store->fetch(7, test_run(0, 7)));
   REQUIRE(fetched);
   REQUIRE(fetched->runs.size() == 2);
   const Run& left = fetched->runs[0];
   const Run& right = fetched->runs[1];
-  CHECK(left.header.blocks == BlockRun{3, 3, 2});
-  CHECK(left.header.last_size == 512);
-  CHECK(right.header.blocks == BlockRun{12, 3, 2});
+  CHECK(left.header.blocks == test_run(3, 2));
+  CHECK(left.header.last_size == test_block_size());
+  CHECK(right.header.blocks == test_run(12, 2));
   CHECK(right.header.last_size == 77);
   CHECK(right.header.version == spec.version);
   CHECK(right.header.writer == WriteId{{1, 2}, 8});
   CHECK(check_run(right.header, right.digests.size()));
-  CHECK(digests_of(right.data, 512) == right.digests);
+  CHECK(digests_of(right.data, test_block_size()) == right.digests);
   std::size_t absent = 0;
   for (const FetchMiss& miss : fetched->misses) {
     if (miss.state == BlockState::Absent) absent += miss.blocks.count;
-    if (miss.state == BlockState::Bad) CHECK(miss.blocks == BlockRun{9, 3, 1});
+    if (miss.state == BlockState::Bad) CHECK(miss.blocks == test_run(9, 1));
   }
   CHECK(absent == 2);
 
@@ -201,7 +202,7 @@ TEST_CASE("damage of every mode is real and is seen by a verified read", "[store
   const DamageMode mode =
       GENERATE(DamageMode::Flip, DamageMode::Zero, DamageMode::Truncate, DamageMode::Delete, DamageMode::Stale);
   const bool restarted = GENERATE(false, true);
-  const Result<Damage> damage = sim::run(fixture.world, fixture.store->damage(7, {3, 3, 1}, mode, 11));
+  const Result<Damage> damage = sim::run(fixture.world, fixture.store->damage(7, test_run(3, 1), mode, 11));
   REQUIRE(damage);
   if (restarted) fixture.restart();
   CHECK_FALSE(damage->what.empty());
@@ -237,7 +238,7 @@ TEST_CASE("a listing has what is above a version, live runs only, in order", "[s
   CHECK_FALSE(all.damaged);
   std::uint64_t expected = 0;
   for (InodeNumber inode = 7; inode < 10; ++inode) {
-    const Result<std::vector<Piece>> pieces = fixture.store->find(inode, {0, 3, 20});
+    const Result<std::vector<Piece>> pieces = fixture.store->find(inode, test_run(0, 20));
     REQUIRE(pieces);
     for (const Piece& piece : *pieces)
       if (piece.state == BlockState::Data) expected += piece.blocks.count;
@@ -289,7 +290,7 @@ TEST_CASE("each time that others fill the disk, blocks can be dropped", "[store]
   for (std::uint64_t round = 0; round < 2; ++round) {
     fixture.process.disk().set_capacity(1u << 30);
     for (std::uint64_t i = 0; i < 40; ++i)
-      fixture.append({.first = 3000 * i, .count = 1000, .version = {1, 100 * round + i + 1}});
+      fixture.append({.first = 3000 * i, .count = test_blocks_in(512'000), .version = {1, 100 * round + i + 1}});
     const DiskSpace space = *fixture.process.disk().space();
     fixture.process.disk().set_capacity(space.total_bytes - space.free_bytes + (16u << 10));
     REQUIRE(fixture.store->space());
@@ -304,8 +305,8 @@ TEST_CASE("the end of a layer is found without a walk over the drops that anothe
     fixture.append({.first = 3 * i, .version = {1, i + 1}, .kind = RunKind::Unwritten});
   const auto above = [&](std::uint64_t known) { return *fixture.store->extent_above(7, layout_of(3), known, 10); };
   CHECK(above(0) == std::nullopt);
-  CHECK(above(std::uint64_t{295} * 512) == 295U * 512);
-  CHECK(*fixture.store->extent(7, layout_of(3)) == 512);
+  CHECK(above(test_offset(294) + test_block_size()) == test_offset(294) + test_block_size());
+  CHECK(*fixture.store->extent(7, layout_of(3)) == test_block_size());
 }
 
 TEST_CASE("a damaged record of a hole or a drop loses nothing for a rebuild", "[store]") {
@@ -320,7 +321,7 @@ TEST_CASE("a damaged record of a hole or a drop loses nothing for a rebuild", "[
   const Listed listed = fixture.list(range_of(3, layout_of(3)));
   REQUIRE(listed.runs.size() == 3);
   CHECK(listed.runs[1].header.kind == kind);
-  const Result<Fetched> fetched = sim::run(fixture.world, fixture.store->fetch(7, {3, 3, 1}));
+  const Result<Fetched> fetched = sim::run(fixture.world, fixture.store->fetch(7, test_run(3, 1)));
   CHECK(fetched->runs.at(0).header.kind == kind);
 }
 
@@ -336,7 +337,7 @@ TEST_CASE("a failed write-out ends the store, and the next start counts as a reb
   CHECK_FALSE(sim::run(fixture.world, fixture.store->sync()));
   const Run run = make_run({.version = {1, 2}});
   CHECK(fixture.store->append({&run, 1}, SpaceUse::Reserve).code() == ErrorCode::Io);
-  CHECK(fixture.store->find(7, {0, 3, 1}).code() == ErrorCode::Io);
+  CHECK(fixture.store->find(7, test_run(0, 1)).code() == ErrorCode::Io);
   fixture.world.run_for(1s);
   fixture.process.disk().set_fault({});
   fixture.restart();
@@ -354,7 +355,7 @@ TEST_CASE("a store that may open no more files says so, and takes nothing for da
     if (operation != sim::DiskOperation::Open) return std::nullopt;
     return Error{ErrorCode::Unavailable, "open " + name + ": Too many open files"};
   });
-  const BlockRun block{0, 3, 1};
+  const BlockRun block = test_run(0, 1);
   CHECK(sim::run(fixture.world, fixture.store->read(7, block, ReadWhat::Data)).code() == ErrorCode::Unavailable);
   CHECK(sim::run(fixture.world, fixture.store->fetch(7, block)).code() == ErrorCode::Unavailable);
   CHECK(sim::run(fixture.world, fixture.store->list(Range{0}, {}, 0, 10)).code() == ErrorCode::Unavailable);
@@ -473,11 +474,11 @@ TEST_CASE("many copies at once are spread over segments that a full disk can com
   StoreFixture fixture;
   std::vector<Run> runs(40);
   for (std::uint64_t i = 0; i < runs.size(); ++i)
-    runs[i] = make_run({.first = 96 * i, .count = 32, .version = {1, i + 1}});
+    runs[i] = make_run({.first = 96 * i, .count = test_blocks_in(16U << 10), .version = {1, i + 1}});
   REQUIRE(fixture.store->append(runs, SpaceUse::Copies));
   for (const std::string& name : fixture.segments())
     CHECK(fixture.process.disk().written_size(name) <= 2 * fixture.options.segment_size);
-  CHECK(fixture.read_one(runs.back().header.blocks.first).state == BlockState::Data);
+  CHECK(fixture.read_one(96 * (runs.size() - 1)).state == BlockState::Data);
 }
 
 TEST_CASE("a rebuild stops making way for a flush that clients keep from ending", "[store]") {
@@ -489,7 +490,7 @@ TEST_CASE("a rebuild stops making way for a flush that clients keep from ending"
   std::uint64_t count = 0;
   const std::function<void()> begin_segment = [&] {
     ++count;
-    fixture.append({.first = 24 * count, .count = 8, .version = {1, count}});
+    fixture.append({.first = 24 * count, .count = test_blocks_in(4096), .version = {1, count}});
     fixture.world.after(200ms, begin_segment);
   };
   begin_segment();

@@ -18,7 +18,8 @@ TEST_CASE("on a full disk deleting a fifth of what is there makes room again", "
   Result<Position> written = Position{0};
   for (std::uint64_t count = 0; written; ++count) {
     REQUIRE(count < 1000);
-    const Run run = make_run({.inode = 7 + count % 5, .first = 24 * count, .count = 8, .version = {1, count + 1}});
+    const Run run = make_run(
+        {.inode = 7 + count % 5, .first = 24 * count, .count = test_blocks_in(4096), .version = {1, count + 1}});
     written = fixture.store->append({&run, 1}, SpaceUse::Normal);
   }
   REQUIRE(written.code() == ErrorCode::NoSpace);
@@ -26,7 +27,8 @@ TEST_CASE("on a full disk deleting a fifth of what is there makes room again", "
   fixture.compact();
   std::uint64_t again = 0;
   for (written = Position{0}; written && again < 1000; ++again) {
-    const Run run = make_run({.inode = 20, .first = 24 * again, .count = 8, .version = {2, again + 1}});
+    const Run run =
+        make_run({.inode = 20, .first = 24 * again, .count = test_blocks_in(4096), .version = {2, again + 1}});
     written = fixture.store->append({&run, 1}, SpaceUse::Normal);
   }
   // A fifth of what had fitted, but for what the segments are rounded to.
@@ -210,6 +212,7 @@ TEST_CASE("a damaged list of deletions is not thrown away with the dead records 
 }
 
 TEST_CASE("compaction moves data as damaged only if a later read of it fails too", "[store]") {
+  const SmallBlocks small_blocks;
   const bool passes = GENERATE(false, true);
   const bool is_full = GENERATE(false, true);
   CAPTURE(passes, is_full);
@@ -255,10 +258,10 @@ TEST_CASE("compaction moves data as damaged only if a later read of it fails too
 TEST_CASE("compaction comes back to a segment whose heads it could not read", "[store]") {
   StoreFixture fixture;
   sim::SimDisk& disk = fixture.process.disk();
-  fixture.append({.count = 8, .version = {1, 1}});
+  fixture.append({.count = test_blocks_in(4096), .version = {1, 1}});
   const std::string segment = fixture.segments().front();
   for (std::uint64_t i = 0; fixture.segments().size() < 2; ++i)
-    fixture.append({.inode = 8, .first = 24 * i, .count = 8, .version = {1, i + 2}});
+    fixture.append({.inode = 8, .first = 24 * i, .count = test_blocks_in(4096), .version = {1, i + 2}});
   fixture.flush();
   const std::unique_ptr<File> file = disk.open(segment, OpenMode::Existing).value();
   const Buffer page = file->read_now(0, 4096).value();
@@ -274,6 +277,7 @@ TEST_CASE("compaction comes back to a segment whose heads it could not read", "[
 }
 
 TEST_CASE("compaction gives each part of a record its own second read", "[store]") {
+  const SmallBlocks small_blocks;
   StoreFixture fixture;
   sim::SimDisk& disk = fixture.process.disk();
   constexpr std::uint32_t kBlocks = 32;

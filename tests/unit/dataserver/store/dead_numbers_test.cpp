@@ -63,6 +63,7 @@ TEST_CASE("a page of numbers is the set that was put into it", "[store]") {
 }
 
 TEST_CASE("of dead numbers the deletions and their records go, and a late write still does not count", "[store]") {
+  const SmallBlocks small_blocks;
   StoreFixture fixture;
   constexpr InodeNumber kFiles = 12'000;
   fixture.append({.inode = 7, .count = 4, .version = {1, 1}});
@@ -162,7 +163,7 @@ TEST_CASE("a survey names blocks that no file has, and records that lead to byte
 
 TEST_CASE("the store stops if the segment that follows a sweep cannot be written", "[store]") {
   StoreFixture fixture;
-  fixture.append({.inode = 7, .count = 80, .version = {1, 1}});
+  fixture.append({.inode = 7, .count = test_blocks_in(40U << 10), .version = {1, 1}});
   REQUIRE(fixture.store->add_cuts(deletion_of(7)));
   REQUIRE(fixture.store->add_dead(page_with(7, 7)));
   const std::string next = segment_file_name(segment_of(fixture.store->position()) + 1);

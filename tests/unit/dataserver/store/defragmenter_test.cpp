@@ -19,8 +19,8 @@ class StripeFixture : public StoreFixture {
   explicit StripeFixture(std::uint64_t seed = 1, std::uint32_t stripe_blocks = kBlocks)
       : StoreFixture(seed), step_(3, stripe_blocks) {
     store.reset();
-    options.segment_size = 1U << 20;
-    options.reserve_size = 4U << 20;
+    options.segment_size = 2 * kBlocks * test_block_size();
+    options.reserve_size = 4 * options.segment_size;
     open();
     for (std::uint32_t first = 0; first < kBlocks; first += kBlocksInRecord) write(first, kBlocksInRecord);
   }
@@ -31,10 +31,10 @@ class StripeFixture : public StoreFixture {
     run.header.layout.stripe_blocks = step_.stripe_blocks();
     run.header.blocks = blocks(first, count);
     REQUIRE(store->append({&run, 1}, SpaceUse::Normal));
-    expected_.replace(std::size_t{first} * kBlockSizeDefault, run.data.size(), text_of(run.data));
+    expected_.replace(std::size_t{first} * test_block_size(), run.data.size(), text_of(run.data));
   }
   void cut(std::uint32_t count) {
-    expected_.resize(std::size_t{count} * kBlockSizeDefault);
+    expected_.resize(std::size_t{count} * test_block_size());
     CutList cuts;
     cuts.add({1, expected_.size()});
     REQUIRE(store->add_cuts({kFile, cuts, false}));
@@ -90,7 +90,7 @@ class StripeFixture : public StoreFixture {
  private:
   Striping step_;
   std::uint64_t writes_ = 0;
-  std::string expected_ = std::string(std::size_t{kBlocks} * kBlockSizeDefault, '\0');
+  std::string expected_ = std::string(std::size_t{kBlocks} * test_block_size(), '\0');
 };
 
 std::vector<Version> versions_of(const std::vector<ReadPiece>& pieces) {
@@ -100,6 +100,7 @@ std::vector<Version> versions_of(const std::vector<ReadPiece>& pieces) {
 }
 
 TEST_CASE("a stripe that was overwritten here and there takes one request for each segment again", "[defragment]") {
+  const SmallBlocks small_blocks;
   StripeFixture fixture;
   fixture.scatter();
   const std::vector<Version> versions = versions_of(fixture.pieces());
@@ -111,6 +112,7 @@ TEST_CASE("a stripe that was overwritten here and there takes one request for ea
 }
 
 TEST_CASE("overwrites alone have a stripe defragmented", "[defragment]") {
+  const SmallBlocks small_blocks;
   StripeFixture fixture;
   fixture.scatter();
   fixture.world.run_for(30s);
@@ -118,6 +120,7 @@ TEST_CASE("overwrites alone have a stripe defragmented", "[defragment]") {
 }
 
 TEST_CASE("after a restart, a read has a stripe defragmented", "[defragment]") {
+  const SmallBlocks small_blocks;
   StripeFixture fixture;
   fixture.scatter();
   fixture.restart();
@@ -135,6 +138,7 @@ TEST_CASE("a few overwrites, and files without stripes, cause no rewrite", "[def
 }
 
 TEST_CASE("a stripe is defragmented once in an hour at most", "[defragment]") {
+  const SmallBlocks small_blocks;
   StripeFixture fixture;
   fixture.scatter();
   fixture.world.run_for(30s);
@@ -146,6 +150,7 @@ TEST_CASE("a stripe is defragmented once in an hour at most", "[defragment]") {
 }
 
 TEST_CASE("beside clients that never pause, defragmenting goes on with few requests at a time", "[defragment]") {
+  const SmallBlocks small_blocks;
   StripeFixture fixture;
   fixture.scatter();
   const Position end = fixture.store->position();
@@ -170,6 +175,7 @@ TEST_CASE("a disk that is about full is not defragmented", "[defragment]") {
 }
 
 TEST_CASE("a stripe with damage is defragmented only after its repair", "[defragment]") {
+  const SmallBlocks small_blocks;
   StripeFixture fixture;
   fixture.scatter();
   REQUIRE(sim::run(fixture.world, fixture.store->damage(kFile, fixture.blocks(700, 1), DamageMode::Flip, 1)));
@@ -195,6 +201,7 @@ TEST_CASE("runs that are given up while they are defragmented do not come back",
 }
 
 TEST_CASE("a stripe that is cut while it is read is defragmented later", "[defragment]") {
+  const SmallBlocks small_blocks;
   StripeFixture fixture;
   fixture.scatter();
   fixture.process.disk().set_latency(50ms, 50ms, sim::Serving::InTurn);

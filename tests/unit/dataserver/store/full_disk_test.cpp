@@ -386,6 +386,7 @@ TEST_CASE("a store starts although the index that it builds anew finds no space"
 }
 
 TEST_CASE("the watermarks of a full disk outlive compaction and the loss of the index", "[store]") {
+  const SmallBlocks small_blocks;
   StoreFixture fixture(1, 18);
   sim::SimDisk& disk = fixture.process.disk();
   fixture.store->superblock().ranges.push_back({Range{0}, true, 0});

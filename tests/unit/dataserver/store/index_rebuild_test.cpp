@@ -11,10 +11,10 @@
 namespace mendfs::store::test::recovery_test {
 namespace {
 
-constexpr std::uint32_t kBlocksInRun = 8;
+std::uint32_t blocks_in_run() { return test_blocks_in(4096); }
 
 RunSpec large_spec_of(std::uint64_t number) {
-  return {.first = number * 3 * kBlocksInRun, .count = kBlocksInRun, .version = {1, number + 1}, .seed = number};
+  return {.first = number * 3 * blocks_in_run(), .count = blocks_in_run(), .version = {1, number + 1}, .seed = number};
 }
 
 /// Segments of 14 runs, which is few enough for a table of contents.
@@ -45,7 +45,7 @@ struct LargeRuns : StoreFixture {
   std::uint64_t head_of(std::uint64_t number) {
     const std::size_t data = process.disk().content(segments().front())->find(expected_block(large_spec_of(number), 0));
     REQUIRE(data != std::string::npos);
-    return data - kBlocksInRun * sizeof(Digest) - kRunMetaSize;
+    return data - blocks_in_run() * sizeof(Digest) - kRunMetaSize;
   }
   /// Counts the reads of each segment from now on.
   void count_reads() {
@@ -69,7 +69,7 @@ struct LongTail : StoreFixture {
     options.segment_size = StoreOptions().segment_size;
     open();
     // Segments grow with the store.
-    Run ballast = make_run({.inode = 8, .count = 2048, .version = {1, 1}});
+    Run ballast = make_run({.inode = 8, .count = test_blocks_in(1U << 20), .version = {1, 1}});
     for (int i = 0; i < 112 || offset_of(store->position()) > (2U << 20); ++i, ++ballast.header.inode)
       REQUIRE(store->append({&ballast, 1}, SpaceUse::Normal));
     world.run_for(2s);  // for the first flush, which comes by itself
@@ -206,7 +206,7 @@ TEST_CASE("a disk that is nearly full, or refuses a table of contents, goes with
 
 TEST_CASE("a table of contents does not bring back a record that a power cut has torn", "[store]") {
   LargeRuns fixture(1);
-  const RunSpec torn{.first = 0, .count = kBlocksInRun, .version = {2, 1}, .seed = 77};
+  const RunSpec torn{.first = 0, .count = blocks_in_run(), .version = {2, 1}, .seed = 77};
   fixture.append(torn);
   while (fixture.segments().size() < 2) fixture.append(large_spec_of(fixture.count++));
   fixture.stop(false);

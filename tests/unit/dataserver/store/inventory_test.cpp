@@ -113,6 +113,7 @@ TEST_CASE("the loss of all segments with the index is noticed", "[store]") {
 }
 
 TEST_CASE("an index is lost at any step of a compaction, and no segment seems to be missing", "[store]") {
+  const SmallBlocks small_blocks;
   const bool power_cut = GENERATE(false, true);
   std::optional<Result<void>> compacted;
   for (int events = 0; !compacted; ++events) {

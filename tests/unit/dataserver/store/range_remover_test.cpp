@@ -66,6 +66,7 @@ TEST_CASE("the layout of a file is known from any of its runs", "[store]") {
   run.header.layout.block_size = 4096;
   run.header.last_size = test_block_size();
   run.digests = digests_of(run.data, 4096);
+  fixture.add_list(range_of(run.header.blocks.first, run.header.layout));
   REQUIRE(fixture.store->append({&run, 1}, SpaceUse::Normal));
   CHECK(*fixture.store->find_layout(7) == run.header.layout);
   CHECK(*fixture.store->find_layout(6) == std::nullopt);

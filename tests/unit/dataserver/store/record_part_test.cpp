@@ -55,14 +55,17 @@ TEST_CASE("each block of a long record is read by itself, and damage in it is se
   StoreFixture fixture;
   const RunSpec spec{.count = kLong, .version = {1, 1}, .last_size = 300};
   fixture.append(spec);
+  const std::size_t size = test_block_size();
+  std::string expected(text_of(make_run(spec).data));
+  expected.resize(kLong * size);
   for (std::uint32_t i = 0; i < kLong; i += 7) {
     const ReadPiece piece = fixture.read_one(3 * i);
     REQUIRE(piece.state == BlockState::Data);
-    REQUIRE(bytes_of_piece(piece) == expected_block(spec, i));
+    REQUIRE(bytes_of_piece(piece) == expected.substr(i * size, size));
   }
   for (const DamageMode mode : {DamageMode::Flip, DamageMode::Zero}) {
     const BlockIndex damaged = mode == DamageMode::Flip ? 3 * 500 : 3 * 700;
-    REQUIRE(sim::run(fixture.world, fixture.store->damage(7, {damaged, 3, 1}, mode, 1)));
+    REQUIRE(sim::run(fixture.world, fixture.store->damage(7, test_run(damaged, 1), mode, 1)));
     CHECK(fixture.read_one(damaged).state == BlockState::Bad);
     CHECK(fixture.read_one(damaged + 3).state == BlockState::Data);
   }

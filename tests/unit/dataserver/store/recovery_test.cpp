@@ -224,7 +224,7 @@ TEST_CASE("a lost index is built anew from the segments", "[store]") {
   StoreFixture fixture;
   fill(fixture, 200);
   CutList cuts;
-  cuts.add({1, 3 * 150 * 512});
+  cuts.add({1, test_offset(3 * 150)});
   REQUIRE(fixture.store->add_cuts({7, cuts, false}));
   REQUIRE(fixture.store->add_cuts({8, {}, true}));
   fixture.flush();
@@ -232,8 +232,8 @@ TEST_CASE("a lost index is built anew from the segments", "[store]") {
   const ErrorCode how = GENERATE(ErrorCode::Corruption, ErrorCode::Io);
   if (while_running) {
     fixture.process.kv().corrupt("index", how);
-    CHECK(fixture.store->find(6, {0, 3, 1}).code() == how);
-    CHECK(fixture.store->find(7, {0, 3, 1}).code() == ErrorCode::Io);
+    CHECK(fixture.store->find(6, test_run(0, 1)).code() == how);
+    CHECK(fixture.store->find(7, test_run(0, 1)).code() == ErrorCode::Io);
     fixture.world.run_for(1s);
     fixture.stop(false);
   } else {
@@ -255,11 +255,14 @@ TEST_CASE("a lost index is built anew from the segments", "[store]") {
 TEST_CASE("a run whose head is damaged is listed as lost and mended by its like", "[store]") {
   StoreFixture fixture;
   fixture.store->superblock().ring = 1;
+  fixture.add_list(Range{0});
   fill(fixture, 60);
   fixture.flush();
   // Records begin with a checksum; the first run's is found by its block's bytes.
-  const std::string name = fixture.segments().front();
   const std::string bytes = expected_block(spec_of(30), 0);
+  std::string name = fixture.segments().front();
+  for (const std::string& segment : fixture.segments())
+    if (fixture.process.disk().content(segment)->find(bytes) != std::string::npos) name = segment;
   const std::size_t data = fixture.process.disk().content(name)->find(bytes);
   REQUIRE(data != std::string::npos);
   REQUIRE(fixture.process.disk().flip_bit(name, data - sizeof(Digest) - kRunMetaSize - 3, 5));
@@ -271,7 +274,7 @@ TEST_CASE("a run whose head is damaged is listed as lost and mended by its like"
   const auto lost = std::find_if(listed.runs.begin(), listed.runs.end(),
                                  [](const RunSummary& run) { return run.header.kind == RunKind::Lost; });
   REQUIRE(lost != listed.runs.end());
-  CHECK(lost->header.blocks == BlockRun{90, 3, 1});
+  CHECK(lost->header.blocks == test_run(90, 1));
   CHECK(lost->header.version == spec_of(30).version);
   CHECK(check_run(lost->header, 0));
   CHECK(lost->header.layout == layout_of(3));

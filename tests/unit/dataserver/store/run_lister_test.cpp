@@ -9,7 +9,8 @@ namespace mendfs::store::test {
 TEST_CASE("data is listed without what is zeros or cut off", "[store]") {
   StoreFixture fixture;
   const auto list = [&](BlockIndex first) {
-    const Result<DataBlocks> found = sim::run(fixture.world, fixture.store->list_data(7, first, 3));
+    const Result<DataBlocks> found =
+        sim::run(fixture.world, fixture.store->list_data(7, first, layout_of(3).striping()));
     REQUIRE(found);
     return *found;
   };
@@ -22,23 +23,23 @@ TEST_CASE("data is listed without what is zeros or cut off", "[store]") {
   fixture.append({.inode = 8, .first = 0, .count = 1, .version = {1, 6}});
   for (const bool restarted : {false, true}) {
     if (restarted) fixture.restart();
-    const std::vector<BlockRun> expected{{30, 3, 5}, {51, 3, 13}, {3'000'000'000, 3, 1}};
+    const std::vector<BlockRun> expected{test_run(30, 5), test_run(51, 13), test_run(3'000'000'000, 1)};
     CHECK(list(0).runs == expected);
     CHECK(list(0).known_until == UINT64_MAX);
     // From within a run.
-    CHECK(list(57).runs == std::vector<BlockRun>{{57, 3, 11}, {3'000'000'000, 3, 1}});
-    CHECK(list(3'000'000'003).runs.empty());
+    CHECK(list(test_block(57)).runs == std::vector<BlockRun>{test_run(57, 11), test_run(3'000'000'000, 1)});
+    CHECK(list(test_block(3'000'000'003)).runs.empty());
   }
   REQUIRE(fixture.store->add_cuts({7, {}, false}));
   CutList cuts;
-  cuts.add({1, 36 * 512});
+  cuts.add({1, test_offset(36)});
   REQUIRE(fixture.store->add_cuts({7, cuts, false}));
-  CHECK(list(0).runs == std::vector<BlockRun>{{30, 3, 2}});
+  CHECK(list(0).runs == std::vector<BlockRun>{test_run(30, 2)});
 
   // A few at a time.
   for (std::uint32_t i = 0; i < 1000; ++i) fixture.append({.first = 300 + i * 6, .version = {2, i}, .cut = 1});
   std::size_t count = 0;
-  for (BlockIndex next = 300; next != UINT64_MAX;) {
+  for (BlockIndex next = test_block(300); next != UINT64_MAX;) {
     const DataBlocks some = list(next);
     CHECK(some.runs.size() < 300);
     REQUIRE(some.known_until > next);

@@ -5,6 +5,7 @@
 namespace mendfs::store::test {
 
 TEST_CASE("a file does not end where a server says so that was away", "[store]") {
+  const OriginalLayout original_layout;
   StoreFixture fixture;
   Superblock& superblock = fixture.store->superblock();
   superblock.slot = 1;
@@ -32,9 +33,9 @@ TEST_CASE("a file does not end where a server says so that was away", "[store]")
 TEST_CASE("a lost last block does not make a file longer", "[store]") {
   StoreFixture fixture;
   fixture.append({.first = 6, .version = {1, 1}, .kind = RunKind::Lost});
-  CHECK(*fixture.store->extent(7, layout_of(3)) == 6 * 512 + 1);
+  CHECK(*fixture.store->extent(7, layout_of(3)) == test_offset(6) + 1);
   fixture.append({.first = 6, .version = {1, 1}, .last_size = 384});
-  CHECK(*fixture.store->extent(7, layout_of(3)) == 6 * 512 + 384);
+  CHECK(*fixture.store->extent(7, layout_of(3)) == test_offset(6) + 384);
 }
 
 }  // namespace mendfs::store::test

@@ -136,9 +136,9 @@ TEST_CASE("a disk that has failed altogether is an error, not damage", "[store]"
     if (is_cached) return std::nullopt;
     return Error{ErrorCode::Io, name + ": Input/output error"};
   });
-  const auto read = sim::run(fixture.world, fixture.store->read(7, {0, 3, 1}, ReadWhat::VerifiedData));
+  const auto read = sim::run(fixture.world, fixture.store->read(7, test_run(0, 1), ReadWhat::VerifiedData));
   CHECK(read.code() == ErrorCode::Io);
-  const auto fetched = sim::run(fixture.world, fixture.store->fetch(7, {0, 3, 1}));
+  const auto fetched = sim::run(fixture.world, fixture.store->fetch(7, test_run(0, 1)));
   CHECK(fetched.code() == ErrorCode::Io);
 }
 

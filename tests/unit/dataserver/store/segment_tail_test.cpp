@@ -13,7 +13,7 @@ constexpr std::uint64_t kRuns = 12;
 Run ending_in_zeros(std::uint64_t number) {
   Run run = make_run({.first = 3 * number, .version = {1, number + 1}, .seed = number});
   std::fill(run.data.writable().begin() + 100, run.data.writable().end(), std::byte{0});
-  run.digests = digests_of(run.data, kBlockSizeDefault);
+  run.digests = digests_of(run.data, test_block_size());
   return run;
 }
 

@@ -11,7 +11,7 @@ namespace {
 constexpr std::uint64_t kMebibyte = 1u << 20;
 
 std::uint64_t bytes_of_run(std::uint64_t block_count) {
-  return kPrefixSize + pack(make_run({}).header).size() + block_count * (kBlockSizeDefault + sizeof(Digest));
+  return kPrefixSize + pack(make_run({}).header).size() + block_count * (test_block_size() + sizeof(Digest));
 }
 
 /// With the sizes that a real store has on such a disk.
@@ -25,15 +25,15 @@ void reopen_on(StoreFixture& fixture, std::uint64_t capacity) {
 /// Appends runs of 128 KiB, which all have the same bytes.
 class RunWriter {
  public:
-  static constexpr std::uint32_t kBlocks = 256;
-  static constexpr std::uint64_t kSize = std::uint64_t{kBlocks} * kBlockSizeDefault;
+  static constexpr std::uint64_t kSize = 128U << 10;
+  static std::uint32_t block_count() { return test_blocks_in(kSize); }
 
   explicit RunWriter(StoreFixture& fixture)
-      : fixture_(fixture), run_(make_run({.count = kBlocks, .version = {1, 1}})) {}
+      : fixture_(fixture), run_(make_run({.count = block_count(), .version = {1, 1}})) {}
 
   bool write(InodeNumber inode, std::uint64_t number) {
     run_.header.inode = inode;
-    run_.header.blocks.first = number * 3 * kBlocks;
+    run_.header.blocks.first = test_block(number * 3 * block_count());
     ++run_.header.version.count;
     return fixture_.store->append({&run_, 1}, SpaceUse::Normal).ok();
   }
@@ -62,7 +62,7 @@ TEST_CASE("the bytes of each range follow writes, truncates, compaction and rest
   fixture.append({.inode = 8, .first = 1, .count = 20, .version = {1, 61}});
   check(10 * bytes_of_run(10), bytes_of_run(20));
   CutList cuts;
-  cuts.add({1, std::uint64_t{45} * test_block_size()});
+  cuts.add({1, test_offset(45)});
   REQUIRE(fixture.store->add_cuts({7, cuts, false}));
   fixture.compact();
   check(bytes_of_run(10) + bytes_of_run(5), bytes_of_run(20));
@@ -155,7 +155,7 @@ TEST_CASE("dead bytes stay below the live ones plus an allowance while clients k
     stored_max = std::max(stored_max, fixture.store->space()->stored_bytes);
   }
   // What is being moved is there twice, and what was written since the last look is not trimmed yet.
-  CHECK(stored_max < 2 * kRuns * bytes_of_run(RunWriter::kBlocks) + 64 * kMebibyte);
+  CHECK(stored_max < 2 * kRuns * bytes_of_run(RunWriter::block_count()) + 64 * kMebibyte);
   REQUIRE(fixture.store->add_cuts(deletion_of(inode)));
   fixture.world.run_for(10s);
   CHECK(fixture.store->space()->stored_bytes <= 16 * kMebibyte);

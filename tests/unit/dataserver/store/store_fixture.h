@@ -119,6 +119,10 @@ class StoreFixture {
     REQUIRE(position);
     return *position;
   }
+  /// The index does not keep the number of copies: the store takes it from the list of the range.
+  void add_list(Range range) {
+    store->superblock().lists.update({range, 1, settings.copy_count, settings.write_min, {{0, 0}}});
+  }
   void sync() { REQUIRE(sim::run(world, store->sync())); }
   void flush() { REQUIRE(sim::run(world, store->flush_index())); }
   void compact() {

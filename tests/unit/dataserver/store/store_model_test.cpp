@@ -48,7 +48,7 @@ struct Model {
   void write(InodeNumber inode, BlockIndex block, const BlockWrite& write) {
     const auto found = blocks.find({inode, block});
     // A write that is cut off already is as if it had never come.
-    if (limit(inode, write.cut) <= block * 512) return;
+    if (limit(inode, write.cut) <= block * test_block_size()) return;
     if (found == blocks.end() || write.prevails_over(found->second)) blocks[{inode, block}] = write;
   }
 };
@@ -57,7 +57,7 @@ class ModelTest {
  public:
   explicit ModelTest(std::uint64_t seed) : fixture_(seed, seed % 3 == 0 ? kPromisedLevel : kLevel), random_(seed) {
     fixture_.store.reset();
-    fixture_.options.segment_size = 24u << 10;
+    fixture_.options.segment_size = 48 * test_block_size();
     fixture_.options.cached_runs_max = 20;  // so that the index is really asked
     fixture_.open();
     synced_ = model_;
@@ -119,7 +119,7 @@ class ModelTest {
       spec.cut = model_.files[spec.inode].cuts.number();
       if (random_.one_in(6) && spec.cut > 0) --spec.cut;
       if (random_.one_in(6)) spec.kind = random_.one_in(3) ? RunKind::Lost : RunKind::Hole;
-      spec.last_size = static_cast<std::uint32_t>(random_.between(1, 512));
+      spec.last_size = static_cast<std::uint32_t>(random_.between(1, test_block_size()));
       // Of one version there is one content, whoever brings it.
       spec.seed = spec.version.count * 1000;
       runs.push_back(make_run(spec));
@@ -133,8 +133,8 @@ class ModelTest {
       for (std::uint32_t i = 0; i < run.header.blocks.count; ++i) {
         BlockWrite write{run.header.cut, run.header.version, run.header.kind, {}};
         if (run.header.kind == RunKind::Data) {
-          write.bytes = text_of(run.data).substr(std::size_t{i} * 512, 512);
-          write.bytes.resize(512);
+          write.bytes = text_of(run.data).substr(std::size_t{i} * test_block_size(), test_block_size());
+          write.bytes.resize(test_block_size());
         }
         model_.write(inode, run.header.blocks.at(i), write);
         writes_since_sync_.insert({{inode, run.header.blocks.at(i)}, write});
@@ -145,25 +145,32 @@ class ModelTest {
   /// Bytes that depend on version and block alone, also across runs; the last block's end differs, so a version that
   /// comes twice is as long as its first.
   void fill_by_block(Run& run) {
-    run.header.last_size = 512 - static_cast<std::uint32_t>(run.header.version.count % 3) * 100;
+    run.header.last_size = test_block_size() - static_cast<std::uint32_t>(run.header.version.count % 3) * 100;
     Buffer data = Buffer::allocate(static_cast<std::size_t>(run.header.data_size()));
     const std::uint32_t stored = run.header.last_size;
     for (std::uint32_t i = 0; i < run.header.blocks.count; ++i) {
-      const std::uint32_t size = i + 1 == run.header.blocks.count ? stored : 512;
+      const std::uint32_t size = i + 1 == run.header.blocks.count ? stored : test_block_size();
       const Buffer block = filled(stored, run.header.version.count * 100'000 + run.header.blocks.at(i));
       std::string bytes(text_of(block));
-      bytes.resize(512);
-      std::copy_n(bytes_of(bytes).begin(), size, data.writable().begin() + std::ptrdiff_t{i} * 512);
+      bytes.resize(test_block_size());
+      std::copy_n(bytes_of(bytes).begin(), size, data.writable().begin() + std::ptrdiff_t{i} * test_block_size());
     }
     run.data = data;
-    run.digests = digests_of(run.data, 512);
+    run.digests = digests_of(run.data, test_block_size());
+  }
+
+  /// Returns an offset in one of the blocks that are written, or a little behind them.
+  std::uint64_t random_offset() {
+    const std::uint64_t size = test_block_size();
+    const std::uint64_t drawn = random_.below(kStep * kUnits * size + 1000);
+    return test_offset(drawn / size) + drawn % size;
   }
 
   void cut() {
     const InodeNumber inode = 1 + random_.below(kAllFiles);
     FileModel& file = model_.files[inode];
     if (file.cuts.number() > 40) return;
-    const Cut cut{file.cuts.number() + 1, random_.below(kStep * kUnits * 512 + 1000)};
+    const Cut cut{file.cuts.number() + 1, random_offset()};
     file.cuts.add(cut);
     file.deleted = file.deleted || inode > kFiles || random_.one_in(60);
     protocol::CutRecord record{inode, file.cuts, file.deleted};
@@ -204,7 +211,8 @@ class ModelTest {
       for (std::uint32_t i = 0; i < piece.blocks.count; ++i) {
         const BlockKey key{inode, piece.blocks.at(i)};
         const auto old = synced_.blocks.find(key);
-        const bool had = old != synced_.blocks.end() && model_.limit(inode, old->second.cut) > key.second * 512;
+        const bool had =
+            old != synced_.blocks.end() && model_.limit(inode, old->second.cut) > key.second * test_block_size();
         if (piece.state == BlockState::Absent) {
           REQUIRE_FALSE(had);
           continue;
@@ -235,18 +243,18 @@ class ModelTest {
       for (std::uint32_t residue = 0; residue < kStep; ++residue) {
         const ReadWhat what = random_.one_in(2) ? ReadWhat::Data : ReadWhat::VerifiedData;
         const std::vector<ReadPiece> pieces = fixture_.read(residue, kUnits + 6, what, inode, kStep);
-        const Result<std::vector<Piece>> found = fixture_.store->find(inode, {residue, kStep, kUnits + 6});
+        const Result<std::vector<Piece>> found = fixture_.store->find(inode, test_run(residue, kUnits + 6));
         REQUIRE(found);
         REQUIRE(found->size() == pieces.size());
-        BlockIndex next = residue;
+        BlockIndex next = test_block(residue);
         for (std::size_t i = 0; i < pieces.size(); ++i) {
           REQUIRE(pieces[i].blocks.first == next);
           REQUIRE((*found)[i].blocks == pieces[i].blocks);
           REQUIRE((*found)[i].state == pieces[i].state);
-          next = pieces[i].blocks.last() + kStep;
+          next = pieces[i].blocks.at(pieces[i].blocks.count);
           compare_piece(inode, pieces[i]);
         }
-        REQUIRE(next == residue + kStep * (kUnits + 6));
+        REQUIRE(next == test_block(residue + kStep * (kUnits + 6)));
       }
       compare_extent(inode);
     }
@@ -258,7 +266,7 @@ class ModelTest {
       const BlockIndex block = piece.blocks.at(i);
       const auto found = model_.blocks.find({inode, block});
       const std::uint64_t limit = found == model_.blocks.end() ? 0 : model_.limit(inode, found->second.cut);
-      if (limit <= block * 512) {
+      if (limit <= block * test_block_size()) {
         REQUIRE(piece.state == BlockState::Absent);
         continue;
       }
@@ -270,9 +278,9 @@ class ModelTest {
       if (write.kind != RunKind::Data) continue;
       REQUIRE(piece.state == BlockState::Data);
       std::string expected = write.bytes;
-      if (limit < (block + 1) * 512) expected.resize(limit - block * 512);
-      expected.resize(512);
-      REQUIRE(bytes.substr(std::size_t{i} * 512, 512) == expected);
+      if (limit < (block + 1) * test_block_size()) expected.resize(limit - block * test_block_size());
+      expected.resize(test_block_size());
+      REQUIRE(bytes.substr(std::size_t{i} * test_block_size(), test_block_size()) == expected);
       REQUIRE(piece.digests[i] == sha256(bytes_of(expected)));
     }
   }
@@ -281,14 +289,14 @@ class ModelTest {
     std::uint64_t least = 0;  // up to the last byte that is not zero, and no further than the blocks there are
     std::uint64_t most = 0;
     for (const auto& [key, write] : model_.blocks) {
-      const std::uint64_t begin = key.second * 512;
+      const std::uint64_t begin = key.second * test_block_size();
       const std::uint64_t limit = model_.limit(inode, write.cut);
       if (key.first != inode || write.kind == RunKind::Hole || limit <= begin) continue;
       std::string bytes = write.bytes;
       bytes.resize(std::min<std::uint64_t>(bytes.size(), limit - begin));
       const std::size_t last = bytes.find_last_not_of('\0');
       if (last != std::string::npos) least = std::max(least, begin + last + 1);
-      most = std::max(most, std::min(limit, begin + 512));
+      most = std::max(most, std::min(limit, begin + test_block_size()));
     }
     const Result<std::uint64_t> extent = fixture_.store->extent(inode, layout_of(kStep));
     REQUIRE(extent);
@@ -306,7 +314,7 @@ class ModelTest {
         for (std::uint32_t i = 0; i < run.header.blocks.count; ++i) {
           const BlockKey key{run.header.inode, run.header.blocks.at(i)};
           REQUIRE(model_.blocks.at(key).version == run.header.version);
-          REQUIRE(key.second % kStep == column_of(range));
+          REQUIRE(layout_of(kStep).striping().residue_of(key.second) == column_of(range));
           listed.insert(key);
         }
       }
@@ -323,7 +331,7 @@ class ModelTest {
       REQUIRE(told == marked);
     }
     for (const auto& [key, write] : model_.blocks) {
-      if (model_.limit(key.first, write.cut) <= key.second * 512) continue;
+      if (model_.limit(key.first, write.cut) <= key.second * test_block_size()) continue;
       REQUIRE(listed.contains(key));
     }
   }
@@ -341,6 +349,9 @@ class ModelTest {
 TEST_CASE("a store does what a map does, whatever happens to its machine", "[store]") {
   const std::uint64_t seed = GENERATE(range(1, 31));
   INFO("seed " << seed);
+  // Large blocks take longer, so only the first seeds also run with the installed settings.
+  std::optional<OriginalLayout> original_layout;
+  if (seed > 5) original_layout.emplace();
   ModelTest test(seed);
   test.run(400);
 }

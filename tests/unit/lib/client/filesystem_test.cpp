@@ -31,6 +31,7 @@ TEST_CASE("what is written is read back, and is on both copies when close return
 }
 
 TEST_CASE("one write sends one message to each primary", "[client]") {
+  const OriginalLayout original_layout;
   Mounted mount(4);
   const Opened file = mount.create("a");
   mount.write(file.handle, 0, pattern(1u << 20, 1));
@@ -53,6 +54,7 @@ std::size_t messages(const Mounted& mount) {
 }  // namespace
 
 TEST_CASE("small writes one after another go in one message to each primary", "[client]") {
+  const OriginalLayout original_layout;
   Mounted mount;
   const Opened file = mount.create("a");
   for (std::uint64_t i = 0; i < 4; ++i) mount.write(file.handle, i * 2560, pattern(2560, 1));
@@ -72,6 +74,7 @@ TEST_CASE("small writes one after another go in one message to each primary", "[
 }
 
 TEST_CASE("a file that is written at once is sent at once", "[client]") {
+  const OriginalLayout original_layout;
   for (const std::size_t size : {100, 3000, 4096}) {
     Mounted mount;
     const Opened file = mount.create("a");

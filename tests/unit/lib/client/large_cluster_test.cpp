@@ -181,12 +181,14 @@ TEST_CASE_METHOD(LargeCluster, "a write goes to the new place after the old ring
   CHECK((cluster.stored(file.attributes.inode) == pattern(kLargeFileSize, 2)));
 }
 
-TEST_CASE_METHOD(LargeCluster, "an fsync waits for no holder of a ring that has ended", "[client][large]") {
+TEST_CASE_METHOD(WithTwoCopies<LargeCluster>, "an fsync waits for no holder of a ring that has ended",
+                 "[client][large]") {
   const Opened file = create("a");
   write(file.handle, 0, pattern(kLargeFileSize, 1));
   flush(file.handle);
   const Slot dead_count = GENERATE(1u, 2u);
-  for (Slot slot = 0; slot < dead_count; ++slot) cluster.server(slot).kill();
+  const std::vector<Slot> holders = cluster.holders(0, file.attributes.layout);
+  for (Slot i = 0; i < dead_count; ++i) cluster.server(holders[i]).kill();
   (void)cluster.move_data(file.attributes.inode, 4096);
   cluster.end_ring(file.attributes.layout);
   // With both holders of a range gone, nobody can tell that the bytes were there when they were moved.

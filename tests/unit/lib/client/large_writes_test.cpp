@@ -26,8 +26,8 @@ TEST_CASE("large writes that the kernel cuts within a block go to the servers as
     for (const protocol::WriteRequest& request : store.writes) {
       REQUIRE(request.parts.size() == 1);
       const protocol::WritePart& part = request.parts.front();
-      CHECK((part.first_begin == 0 && part.last_end == 512));
-      CHECK(part.blocks.first * 512 / kSize == part.blocks.last() * 512 / kSize);
+      CHECK((part.first_begin == 0 && part.last_end == test_block_size()));
+      CHECK(part.blocks.first * test_block_size() / kSize == part.blocks.last() * test_block_size() / kSize);
     }
   }
   CHECK((mount.read(file.handle, 0, 4 * kSize) == bytes));
@@ -61,7 +61,8 @@ TEST_CASE("the end of a large write is not waited for longer because another one
   mount.cluster.world.run_for(timing::kWriteGather + 450us);
   std::size_t messages = 0;
   for (const FakeStore& store : mount.cluster.stores) messages += store.writes.size();
-  CHECK(messages == 6);
+  // Each write goes to one primary, or with round robin to all three.
+  CHECK(messages == 2 * (mount.cluster.settings.is_installed ? 1 : 3));
 }
 
 TEST_CASE("a large write may lie within one larger block", "[client]") {

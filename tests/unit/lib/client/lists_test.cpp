@@ -41,7 +41,8 @@ struct Changing : Mounted {
 
 }  // namespace
 
-TEST_CASE_METHOD(Changing, "a write goes on with the other holders when a server has died", "[client][lists]") {
+TEST_CASE_METHOD(InOriginalLayout<Changing>, "a write goes on with the other holders when a server has died",
+                 "[client][lists]") {
   cluster.server(1).kill();
   const auto written = begin(write_and_flush(pattern(20'000, 2)));
   cluster.world.run_for(3s);
@@ -54,8 +55,8 @@ TEST_CASE_METHOD(Changing, "a write goes on with the other holders when a server
   CHECK((stored() == pattern(20'000, 2)));
 }
 
-TEST_CASE_METHOD(Changing, "a write does not wait for a server that hangs, once it has left the lists",
-                 "[client][lists]") {
+TEST_CASE_METHOD(InOriginalLayout<Changing>,
+                 "a write does not wait for a server that hangs, once it has left the lists", "[client][lists]") {
   cluster.stores[1].hangs = true;
   const auto written = begin(write_and_flush(pattern(20'000, 2)));
   cluster.world.run_for(3s);
@@ -78,7 +79,8 @@ TEST_CASE_METHOD(Changing, "a write does not wait for a server that hangs, once 
   CHECK((read(file.handle, 0, 20'000) == pattern(20'000, 2)));
 }
 
-TEST_CASE_METHOD(Changing, "a read turns to the servers that have taken the others' places", "[client][lists]") {
+TEST_CASE_METHOD(InOriginalLayout<Changing>, "a read turns to the servers that have taken the others' places",
+                 "[client][lists]") {
   const Slot fresh = cluster.add_server();
   for (const Slot gone : {0u, 1u}) cluster.server(gone).kill();
   const auto bytes = begin(filesystem->read(file.handle, 0, 20'000));
@@ -92,7 +94,8 @@ TEST_CASE_METHOD(Changing, "a read turns to the servers that have taken the othe
   CHECK((to_vector(***bytes) == pattern(20'000, 1)));
 }
 
-TEST_CASE_METHOD(Changing, "an fsync waits for those that stay, and for no others", "[client][lists]") {
+TEST_CASE_METHOD(InOriginalLayout<Changing>, "an fsync waits for those that stay, and for no others",
+                 "[client][lists]") {
   cluster.server(1).kill();
   const auto synced = begin(filesystem->fsync(file.handle, false));
   cluster.world.run_for(3s);
@@ -125,8 +128,8 @@ TEST_CASE_METHOD(Changing, "un-synced bytes rest on no fewer copies when a holde
   CHECK(cluster.world.run_until([&] { return is_synced(0) && is_synced(2); }));
 }
 
-TEST_CASE_METHOD(Changing, "what a restarted server has lost comes from a holder that stays, or is lost",
-                 "[client][lists]") {
+TEST_CASE_METHOD(InOriginalLayout<Changing>,
+                 "what a restarted server has lost comes from a holder that stays, or is lost", "[client][lists]") {
   const auto restart = [&](Slot slot) {
     cluster.server(slot).kill();
     cluster.stores[slot].boot = {20, slot};
@@ -156,7 +159,8 @@ TEST_CASE_METHOD(Changing, "what a restarted server has lost comes from a holder
   }
 }
 
-TEST_CASE_METHOD(Changing, "an fsync asks again when the holder for which it waited has left", "[client][lists]") {
+TEST_CASE_METHOD(InOriginalLayout<Changing>, "an fsync asks again when the holder for which it waited has left",
+                 "[client][lists]") {
   const bool is_wiped = GENERATE(false, true);
   cluster.stores[1].hangs = true;
   std::optional<Result<void>> synced;
@@ -213,6 +217,7 @@ TEST_CASE("files with 1 to 5 copies lie side by side in one mount", "[client][li
 }
 
 TEST_CASE("a version that was promised under an older list is not used", "[client][lists]") {
+  const TwoCopies two_copies;
   Mounted mount(4);
   const Opened file = mount.create("a");
   const auto write_and_sync = [&] {
@@ -224,13 +229,13 @@ TEST_CASE("a version that was promised under an older list is not used", "[clien
     return direct;
   };
   for (int i = 0; i < 2; ++i) CHECK(write_and_sync() == 0);
-  CHECK(write_and_sync() == 4);
+  CHECK(write_and_sync() == (mount.cluster.settings.is_installed ? 2 : 4));
   for (std::uint32_t column = 0; column < 4; ++column)
     mount.cluster.set_holders(range_at(column, 1), {(column + 1) % 4, (column + 2) % 4});
   // The mount does not know the lists yet, so nobody takes it.
-  CHECK(write_and_sync() == 4);
+  CHECK(write_and_sync() == (mount.cluster.settings.is_installed ? 2 : 4));
   CHECK((mount.cluster.stored(file.attributes.inode) == pattern(4096, 1)));
-  CHECK(write_and_sync() == 4);
+  CHECK(write_and_sync() == (mount.cluster.settings.is_installed ? 2 : 4));
   for (std::uint32_t column = 0; column < 4; ++column)
     mount.cluster.set_holders(range_at(column, 1), {column, (column + 1) % 4});
   // A server that holds nothing of it any more makes the mount ask.

@@ -182,6 +182,7 @@ TEST_CASE("a copy of a moved file has its bytes", "[client]") {
 
 TEST_CASE("the kernel drops its pages once after a move, and what it keeps then is checked at the new place",
           "[client]") {
+  const ReadAudit read_audit;
   Options options;
   options.keep_pages = true;
   Idle mount(512, options);

@@ -145,7 +145,7 @@ TEST_CASE_METHOD(LayersFixture, "12: a merge that is begun again shuts the earli
   CHECK(attributes(source).below[0].number == source);
 }
 
-TEST_CASE_METHOD(LayersFixture, "layers keep their ring in use until they are gone", "[namespace]") {
+TEST_CASE_METHOD(WithNoTrash<LayersFixture>, "layers keep their ring in use until they are gone", "[namespace]") {
   REQUIRE(apply(CountInodes{1000}).code == ErrorCode::Ok);
   const RingNumber ring = attributes(source).layout.ring;
   const InodeNumber copy = take_copy(source);

@@ -4,7 +4,8 @@
 namespace mendfs::metaserver {
 namespace {
 
-TEST_CASE_METHOD(NamespaceFixture, "a file has as many names as links, and goes with the last", "[namespace]") {
+TEST_CASE_METHOD(WithNoTrash<NamespaceFixture>, "a file has as many names as links, and goes with the last",
+                 "[namespace]") {
   const InodeNumber inode = file(kRootInode, "a");
   const InodeNumber below = directory(kRootInode, "d");
   const Attributes linked = expect_ok(link_request(inode, below, "b"));
@@ -65,8 +66,8 @@ TEST_CASE_METHOD(NamespaceFixture, "removals are refused as by unlink(2) and rmd
   CHECK(attributes(kRootInode).mtime == now);
 }
 
-TEST_CASE_METHOD(NamespaceFixture, "a removed directory is empty, nameless and still there for who stands in it",
-                 "[namespace]") {
+TEST_CASE_METHOD(WithNoTrash<NamespaceFixture>,
+                 "a removed directory is empty, nameless and still there for who stands in it", "[namespace]") {
   const InodeNumber removed = directory(kRootInode, "d");
   expect_ok(remove_request(kRootInode, "d", true));
   CHECK(attributes(removed).link_count == 0);
@@ -77,7 +78,8 @@ TEST_CASE_METHOD(NamespaceFixture, "a removed directory is empty, nameless and s
   CHECK(names->deletions(0, 10)->empty());
 }
 
-TEST_CASE_METHOD(NamespaceFixture, "a deleted file goes from orphan over deletion to nothing", "[namespace]") {
+TEST_CASE_METHOD(WithNoTrash<NamespaceFixture>, "a deleted file goes from orphan over deletion to nothing",
+                 "[namespace]") {
   const InodeNumber inode = file(kRootInode, "f");
   CHECK(apply(DeleteInode{inode}).code == ErrorCode::InvalidArgument);
   CHECK(apply(ForgetInode{inode}).code == ErrorCode::StaleHandle);
@@ -109,7 +111,7 @@ TEST_CASE_METHOD(NamespaceFixture, "a deleted file goes from orphan over deletio
   for (const auto& [key, value] : all_keys()) CHECK(key.find("user.a") == std::string::npos);
 }
 
-TEST_CASE_METHOD(NamespaceFixture, "queues are read in pages and remember nothing wrong", "[namespace]") {
+TEST_CASE_METHOD(WithNoTrash<NamespaceFixture>, "queues are read in pages and remember nothing wrong", "[namespace]") {
   std::vector<InodeNumber> inodes;
   for (int i = 0; i < 5; ++i) inodes.push_back(file(kRootInode, std::to_string(i)));
   CHECK(names->orphans(0, 10)->empty());

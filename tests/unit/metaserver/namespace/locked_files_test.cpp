@@ -159,7 +159,7 @@ TEST_CASE_METHOD(LocksFixture, "others learn of bytes that were written under a 
   CHECK(attributes(inode).change > before);
 }
 
-TEST_CASE_METHOD(LocksFixture, "a deleted file leaves no locks, and bad requests none either", "[locks]") {
+TEST_CASE_METHOD(WithNoTrash<LocksFixture>, "a deleted file leaves no locks, and bad requests none either", "[locks]") {
   REQUIRE(result(lock_of(inode, LockType::Exclusive)) == LockResult::Granted);
   expect_ok(remove_request(kRootInode, "f", false));
   CHECK(names->path_of_locked(inode).value().empty());

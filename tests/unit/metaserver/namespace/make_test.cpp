@@ -12,8 +12,8 @@ TEST_CASE_METHOD(NamespaceFixture, "the root belongs to who made the filesystem"
   CHECK(root.gid == 100);
   CHECK(root.link_count == 2);
   CHECK(root.layout.slot_count == 5);
-  CHECK(root.layout.copy_count == 2);
-  CHECK(root.layout.block_size == 512);
+  CHECK(root.layout.copy_count == chosen.copy_count);
+  CHECK(root.layout.block_size == chosen.block_size);
   CHECK(*names->inode_count() == 1);
   CHECK(inode_of(kRootInode, "..") == kRootInode);
   CHECK(inode_of(kRootInode, ".") == kRootInode);

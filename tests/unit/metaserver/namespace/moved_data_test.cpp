@@ -87,7 +87,7 @@ TEST_CASE_METHOD(MovedDataFixture, "dataservers are told where the bytes are bef
   CHECK(names->deletions(0, 10)->empty());
 }
 
-TEST_CASE_METHOD(MovedDataFixture, "a file is moved again, and then deleted where it is", "[namespace]") {
+TEST_CASE_METHOD(WithNoTrash<MovedDataFixture>, "a file is moved again, and then deleted where it is", "[namespace]") {
   const Level level = GENERATE(Level{17}, kLevel);
   begin_at(level);
   const InodeNumber inode = file_of(300);
@@ -175,8 +175,8 @@ TEST_CASE_METHOD(MovedDataFixture, "a copy lies in the ring that has taken the p
   CHECK(copy.layout.slot_count == 6);
 }
 
-TEST_CASE_METHOD(MovedDataFixture, "a folder remembers how it was set until what is in it has followed",
-                 "[namespace]") {
+TEST_CASE_METHOD(InOriginalLayout<MovedDataFixture>,
+                 "a folder remembers how it was set until what is in it has followed", "[namespace]") {
   const InodeNumber folder = directory(kRootInode, "d");
   CHECK(names->following(0, 10)->empty());
   set_anew(folder);

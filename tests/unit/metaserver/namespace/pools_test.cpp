@@ -26,7 +26,7 @@ class PoolsFixture : public NamespaceFixture {
   }
 };
 
-TEST_CASE_METHOD(PoolsFixture, "new files follow the weights of their pool closely", "[namespace]") {
+TEST_CASE_METHOD(InOriginalLayout<PoolsFixture>, "new files follow the weights of their pool closely", "[namespace]") {
   const std::vector<NewRing> added{{{{0, 2}, {3, 0}, {4, 1}}, 3}, {{{1, 2}, {2, 1}}, 0}};
   REQUIRE(apply(SetPool{.setting = {}, .kept = {{ring(0), 1}}, .added = added}).code == ErrorCode::Ok);
   reopen();
@@ -50,7 +50,7 @@ TEST_CASE_METHOD(PoolsFixture, "the copy of a file goes to the ring of the pool 
     CHECK(unpack<Attributes>(apply(MakeCopy{inode, wanted}).body)->layout.ring == wanted);
 }
 
-TEST_CASE_METHOD(PoolsFixture, "a pool of rings that cannot be is refused", "[namespace]") {
+TEST_CASE_METHOD(InOriginalLayout<PoolsFixture>, "a pool of rings that cannot be is refused", "[namespace]") {
   const auto code_of = [&](const Columns& columns) {
     return apply(SetPool{.setting = {}, .kept = {}, .added = {{columns, 1}}}).code;
   };
@@ -63,7 +63,8 @@ TEST_CASE_METHOD(PoolsFixture, "a pool of rings that cannot be is refused", "[na
   CHECK(names->pools()->empty());
 }
 
-TEST_CASE_METHOD(PoolsFixture, "inodes are counted right, whatever happens between the pages", "[namespace]") {
+TEST_CASE_METHOD(InOriginalLayout<PoolsFixture>, "inodes are counted right, whatever happens between the pages",
+                 "[namespace]") {
   const InodeNumber early = file(kRootInode, "early");
   for (const char* name : {"a", "b", "c", "d"}) file(kRootInode, name);
   replace_first_ring();
@@ -85,8 +86,8 @@ TEST_CASE_METHOD(PoolsFixture, "inodes are counted right, whatever happens betwe
   CHECK(use_of(2).directories == 1);
 }
 
-TEST_CASE_METHOD(PoolsFixture, "a ring ends only when no file is in it or can come, and its number stays taken",
-                 "[namespace]") {
+TEST_CASE_METHOD(InOriginalLayout<PoolsFixture>,
+                 "a ring ends only when no file is in it or can come, and its number stays taken", "[namespace]") {
   file(kRootInode, "f");
   replace_first_ring();
   const EndRings first{{ring(0)}};
@@ -110,7 +111,8 @@ TEST_CASE_METHOD(PoolsFixture, "a ring ends only when no file is in it or can co
   CHECK(ring_index(attributes(file(kRootInode, "h")).layout.ring) == 2);
 }
 
-TEST_CASE_METHOD(PoolsFixture, "older metadata makes no file in a ring that has ended since", "[namespace]") {
+TEST_CASE_METHOD(InOriginalLayout<PoolsFixture>, "older metadata makes no file in a ring that has ended since",
+                 "[namespace]") {
   const bool had_pool = GENERATE(false, true);
   if (had_pool) REQUIRE(apply(SetPool{.setting = {}, .kept = {{ring(0), 1}}, .added = {}}).code == ErrorCode::Ok);
   TakeRing news;

@@ -89,7 +89,8 @@ TEST_CASE_METHOD(RenameFixture, "a file moves, and both directories and the file
   CHECK(code(remove_request(kRootInode, "full", true)) == ErrorCode::Ok);
 }
 
-TEST_CASE_METHOD(RenameFixture, "a replaced file loses that name, its last makes it an orphan", "[namespace]") {
+TEST_CASE_METHOD(WithNoTrash<RenameFixture>, "a replaced file loses that name, its last makes it an orphan",
+                 "[namespace]") {
   expect_ok(rename_request(kRootInode, "other", kRootInode, "twin"));
   CHECK(inode_of(kRootInode, "twin") == other);
   CHECK(attributes(file_inode).link_count == 1);
@@ -119,7 +120,8 @@ TEST_CASE_METHOD(RenameFixture, "who takes the name to lead elsewhere has to loo
   CHECK(code(request) == ErrorCode::NotFound);
 }
 
-TEST_CASE_METHOD(RenameFixture, "a directory that moves takes its link and its parent along", "[namespace]") {
+TEST_CASE_METHOD(WithNoTrash<RenameFixture>, "a directory that moves takes its link and its parent along",
+                 "[namespace]") {
   expect_ok(rename_request(full, "sub", empty, "moved"));
   CHECK(attributes(full).link_count == 2);
   CHECK(attributes(empty).link_count == 3);

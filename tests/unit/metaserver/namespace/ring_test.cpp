@@ -3,7 +3,7 @@
 namespace mendfs::metaserver {
 namespace {
 
-TEST_CASE_METHOD(NamespaceFixture, "a cluster is made once, of a ring that can be", "[namespace]") {
+TEST_CASE_METHOD(InOriginalLayout<NamespaceFixture>, "a cluster is made once, of a ring that can be", "[namespace]") {
   CHECK(apply(cluster_of(5)).code == ErrorCode::Exists);
   const ClusterRecord cluster = names->cluster()->value();
   CHECK(cluster.cluster == kCluster);

@@ -29,7 +29,8 @@ class RingsFixture : public NamespaceFixture {
 
 std::vector<Slot> slots(std::initializer_list<Slot> list) { return list; }
 
-TEST_CASE_METHOD(RingsFixture, "a filesystem begins with the holders that it always had", "[namespace]") {
+TEST_CASE_METHOD(InOriginalLayout<RingsFixture>, "a filesystem begins with the holders that it always had",
+                 "[namespace]") {
   CHECK(names->lists()->get()->lists().size() == 5);
   CHECK(list(1).slots() == slots({1, 2}));
   CHECK(list(4).slots() == slots({4, 0}));
@@ -39,6 +40,7 @@ TEST_CASE_METHOD(RingsFixture, "a filesystem begins with the holders that it alw
 
 TEST_CASE("a filesystem of an earlier version has the same holders, also after its root directory has changed",
           "[namespace]") {
+  const OriginalLayout original_layout;
   RingsFixture old;
   KvBatch batch;
   batch.remove(keys::ring(0));
@@ -81,7 +83,8 @@ TEST_CASE_METHOD(RingsFixture, "a list keeps one of its holders, and names serve
   CHECK(list(0).slots() == slots({0, 1}));
 }
 
-TEST_CASE_METHOD(RingsFixture, "new files use a new server at once, and old ones stay where they are", "[namespace]") {
+TEST_CASE_METHOD(InOriginalLayout<RingsFixture>, "new files use a new server at once, and old ones stay where they are",
+                 "[namespace]") {
   const InodeNumber directory = this->directory(kRootInode, "d");
   const Layout before = layout_of_new(directory, "old");
   CHECK(add_server("new:1") == 5);
@@ -98,7 +101,8 @@ TEST_CASE_METHOD(RingsFixture, "new files use a new server at once, and old ones
   CHECK(names->rings()->size() == 2);
 }
 
-TEST_CASE_METHOD(RingsFixture, "a directory's redundancy is that of what is made in it", "[namespace]") {
+TEST_CASE_METHOD(InOriginalLayout<RingsFixture>, "a directory's redundancy is that of what is made in it",
+                 "[namespace]") {
   const InodeNumber three = directory(kRootInode, "three");
   const InodeNumber also = directory(kRootInode, "also");
   const SetRedundancy wanted{three, 4096, 3, 2, {0, 1, 2, 3, 4}};
@@ -122,23 +126,25 @@ TEST_CASE_METHOD(RingsFixture, "a directory's redundancy is that of what is made
 
 TEST_CASE_METHOD(RingsFixture, "a ring that has too many copies does with fewer", "[namespace]") {
   const InodeNumber folder = directory(kRootInode, "folder");
+  const std::size_t index = names->rings()->size();  // of the ring with four copies
+  const auto first = static_cast<std::uint32_t>(index * kSlotCountMax);
   const SetRedundancy four{folder, 512, 4, 4, {0, 1, 2, 3, 4}};
   REQUIRE(apply(four).code == ErrorCode::Ok);
   REQUIRE(apply(SetRedundancy{folder, 512, 2, 2, {0, 1, 2, 3, 4}}).code == ErrorCode::Ok);
-  const HolderList before = list(256);
+  const HolderList before = list(first);
   CHECK(apply(LimitCopies{0}).code == ErrorCode::InvalidArgument);
   SECTION("when a dataserver is to leave") { REQUIRE(apply(LimitCopies{3}).code == ErrorCode::Ok); }
   SECTION("when only the dataservers know of that, after the restore of a checkpoint") {
     TakeRing news;
-    for (std::uint32_t range = 256; range < 261; ++range)
+    for (std::uint32_t range = first; range < first + 5; ++range)
       news.lists.push_back({Range{range}, before.number + range, 3, 3, list(range).holders});
     REQUIRE(apply(news).code == ErrorCode::Ok);
   }
-  CHECK(names->rings()->at(1).copy_count == 3);
-  CHECK(list(256).copy_count == 3);
-  CHECK(list(256).write_min == 3);
-  CHECK(list(256).holders == before.holders);
-  CHECK(list(256).number > before.number);
+  CHECK(names->rings()->at(index).copy_count == 3);
+  CHECK(list(first).copy_count == 3);
+  CHECK(list(first).write_min == 3);
+  CHECK(list(first).holders == before.holders);
+  CHECK(list(first).number > before.number);
   CHECK(list(0).number == 0);
   REQUIRE(apply(RenewRings{{0, 1, 2}}).code == ErrorCode::Ok);
   REQUIRE(apply(four).code == ErrorCode::Ok);
@@ -206,8 +212,8 @@ TEST_CASE_METHOD(Since, "older metadata takes over who holds what now", "[namesp
   CHECK(names->slot(2)->confirmed_term == 0);
 }
 
-TEST_CASE_METHOD(Since, "rings made since the checkpoint keep their numbers, and new files do not go there",
-                 "[namespace]") {
+TEST_CASE_METHOD(InOriginalLayout<Since>,
+                 "rings made since the checkpoint keep their numbers, and new files do not go there", "[namespace]") {
   REQUIRE(apply(news).code == ErrorCode::Ok);
   CHECK(names->rings()->size() == 3);
   CHECK(ring_index(layout_of_new(kRootInode, "a").ring) == 0);
@@ -221,7 +227,7 @@ TEST_CASE_METHOD(Since, "rings made since the checkpoint keep their numbers, and
   CHECK(ring_index(layout_of_new(kRootInode, "c").ring) == 4);
 }
 
-TEST_CASE_METHOD(Since, "a ring of which no list is known leaves its number free", "[namespace]") {
+TEST_CASE_METHOD(InOriginalLayout<Since>, "a ring of which no list is known leaves its number free", "[namespace]") {
   std::erase_if(news.lists, [](const HolderList& list) { return ring_index(list.range) == 1; });
   REQUIRE(apply(news).code == ErrorCode::Ok);
   CHECK(names->rings()->size() == 3);
@@ -229,7 +235,7 @@ TEST_CASE_METHOD(Since, "a ring of which no list is known leaves its number free
   CHECK(names->lists()->get()->find(Range{256}) == nullptr);
 }
 
-TEST_CASE_METHOD(RingsFixture, "a list of a ring far beyond all others is refused", "[namespace]") {
+TEST_CASE_METHOD(InOriginalLayout<RingsFixture>, "a list of a ring far beyond all others is refused", "[namespace]") {
   const auto take = [&](std::uint32_t range) {
     TakeRing news;
     news.lists.push_back({Range{range}, 77, 2, 2, {}});
@@ -249,7 +255,8 @@ TEST_CASE_METHOD(RingsFixture, "any number of forgotten rings is taken if each h
   CHECK(names->rings()->size() == 5000);
 }
 
-TEST_CASE_METHOD(RingsFixture, "a list with a count of copies that no ring can have is refused", "[namespace]") {
+TEST_CASE_METHOD(InOriginalLayout<RingsFixture>, "a list with a count of copies that no ring can have is refused",
+                 "[namespace]") {
   const auto take = [&](std::uint32_t copy_count) {
     TakeRing news;
     news.lists.push_back({Range{kSlotCountMax}, 77, copy_count, 1, {}});
@@ -262,9 +269,10 @@ TEST_CASE_METHOD(RingsFixture, "a list with a count of copies that no ring can h
 }
 
 TEST_CASE_METHOD(Since, "lists of dataservers that nobody knows are refused, and nothing changes", "[namespace]") {
+  const std::size_t ring_count = names->rings()->size();
   news.addresses.clear();
   CHECK(apply(news).code == ErrorCode::InvalidArgument);
-  CHECK(names->rings()->size() == 1);
+  CHECK(names->rings()->size() == ring_count);
   CHECK(list(1).slots() == slots({1, 2}));
   CHECK(apply(TakeRing{{}, {{77, {1, 1}, 5}}, {}, {}}).code == ErrorCode::InvalidArgument);
 }

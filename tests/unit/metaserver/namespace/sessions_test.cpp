@@ -304,7 +304,7 @@ TEST_CASE_METHOD(NamespaceFixture, "a recovery that did not wait for the last fe
   CHECK(names->recoveries(0, 10)->empty());
 }
 
-TEST_CASE_METHOD(NamespaceFixture, "a mark left at a clean end waits for no fence", "[namespace]") {
+TEST_CASE_METHOD(WithNoTrash<NamespaceFixture>, "a mark left at a clean end waits for no fence", "[namespace]") {
   const InodeNumber inode = file(kRootInode, "f");
   expect_ok(open_for_write(inode), kOtherSession);
   apply(CloseSession{kOtherSession});

@@ -31,6 +31,9 @@ class SnapshotsFixture : public FolderFixture {
     for (const Step step : {Step::Hide, Step::Release}) REQUIRE(apply(AdvanceSnapshot{id, step}).code == ErrorCode::Ok);
     while (*names->snapshot(id)) REQUIRE(apply(AdvanceSnapshot{id, Step::Free}).code == ErrorCode::Ok);
   }
+  void empty_trash() {
+    if (!trash().empty()) expire(now + std::chrono::nanoseconds(chosen.trash).count());
+  }
   InodeNumber in(InodeNumber folder, const std::string& name) { return inode_of(inode_of(folder, ".snap"), name); }
 
   /// What a backup would have of it.
@@ -157,6 +160,7 @@ TEST_CASE_METHOD(SnapshotsFixture, "a snapshot stays what a walk saw, whatever i
     delete_orphans();
   }
   for (const auto& [id, frozen] : kept) drop(id);
+  empty_trash();
   delete_orphans();
   for (const char tag : {keys::kSavedTag, keys::kFiledTag, keys::kSnapshotTag, keys::kSnapshotSlotTag})
     CHECK(count_keys(tag) == 0);
@@ -288,6 +292,7 @@ TEST_CASE_METHOD(SnapshotsFixture, "what is no snapshot is refused, and a folder
   CHECK(code(rename_request(kRootInode, "empty", kRootInode, "lab")) == ErrorCode::NotEmpty);
   REQUIRE(apply(AdvanceSnapshot{monday, Step::Hide}).code == ErrorCode::Ok);
   remove(kRootInode, "lab");
+  empty_trash();
   delete_orphans();
   REQUIRE(apply(AdvanceSnapshot{monday, Step::Release}).code == ErrorCode::Ok);
   CHECK(count_keys(keys::kFolderSnapshotsTag) == 0);

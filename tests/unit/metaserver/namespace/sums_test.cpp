@@ -184,7 +184,8 @@ struct RandomFolders : FolderFixture {
   }
 };
 
-TEST_CASE_METHOD(RandomFolders, "an old filesystem is counted in portions while it changes", "[sums]") {
+TEST_CASE_METHOD(InOriginalLayout<RandomFolders>, "an old filesystem is counted in portions while it changes",
+                 "[sums]") {
   for (int i = 0; i < 600; ++i) step();
   CHECK_FALSE(agrees());
   CHECK(set(kRootInode, {.trash = kHour}) == ErrorCode::Busy);

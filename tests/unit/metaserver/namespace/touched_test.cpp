@@ -50,6 +50,7 @@ TEST_CASE("a rename over another file touches both, both names and both director
 }
 
 TEST_CASE("an inode that is deleted for good is gone", "[namespace][touched]") {
+  const NoTrash no_trash;
   NamespaceFixture f;
   const InodeNumber inode = f.file(kRootInode, "file");
   const Outcome removed = f.change(f.remove_request(kRootInode, "file", false));

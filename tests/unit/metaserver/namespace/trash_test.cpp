@@ -32,7 +32,7 @@ TEST_CASE_METHOD(WithTrash, "what is in the trash is no orphan, and what has lef
   CHECK(names->early_expiries()->events.empty());
 }
 
-TEST_CASE_METHOD(WithTrash, "the nearest folder with a setting says whether names are kept", "[trash]") {
+TEST_CASE_METHOD(WithNoTrash<WithTrash>, "the nearest folder with a setting says whether names are kept", "[trash]") {
   const InodeNumber scratch = directory(lab, "scratch");
   const auto is_kept = [&](InodeNumber folder, bool is_final) {
     const InodeNumber inode = file(folder, "f");
@@ -51,7 +51,8 @@ TEST_CASE_METHOD(WithTrash, "the nearest folder with a setting says whether name
   CHECK(set(scratch, {.trash = INT64_MAX}) == ErrorCode::InvalidArgument);
 }
 
-TEST_CASE_METHOD(WithTrash, "a deleted folder stays for what was in it, and comes back as a copy", "[trash]") {
+TEST_CASE_METHOD(WithNoTrash<WithTrash>, "a deleted folder stays for what was in it, and comes back as a copy",
+                 "[trash]") {
   expect_ok(protocol::SetXattrRequest{{}, lab, "user.a", "value", false, false});
   const InodeNumber inode = file_of(lab, "f", 100);
   remove(lab, "f");

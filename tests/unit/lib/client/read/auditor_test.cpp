@@ -17,7 +17,8 @@ using namespace std::chrono_literals;
 constexpr std::uint32_t kPage = 4096;
 constexpr std::uint32_t kPages = 256;
 
-struct Audited : Mounted {
+/// The read audit belongs to the original layout.
+struct Audited : private OriginalLayout, Mounted {
   explicit Audited(Options options = {}) : Mounted(4, std::move(options)) {
     file = create("a");
     write(file.handle, 0, pattern(kPages * kPage, 3));

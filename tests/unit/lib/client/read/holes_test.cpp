@@ -91,6 +91,7 @@ TEST_CASE("what a file uses is asked for again only when it has changed", "[hole
 }
 
 TEST_CASE("data that is queued for a server that is away is no hole", "[holes]") {
+  const OriginalLayout original_layout;
   Sparse mount;
   const Opened file = mount.create("f");
   mount.write(file.handle, kMiB, pattern(1, 1));

@@ -63,6 +63,7 @@ struct Kept : Mounted {
 }  // namespace
 
 TEST_CASE("a copy that is damaged behind the kernel's pages is mended after an open, whichever it is", "[client]") {
+  const ReadAudit read_audit;
   Kept mount;
   const std::uint32_t copy = GENERATE(0u, 1u);
   const Slot holder = mount.cluster.holders(7, mount.file.attributes.layout)[copy];
@@ -74,6 +75,7 @@ TEST_CASE("a copy that is damaged behind the kernel's pages is mended after an o
 }
 
 TEST_CASE("a copy that is gone behind the kernel's pages is fetched again after an open", "[client]") {
+  const ReadAudit read_audit;
   Kept mount;
   const std::uint32_t copy = GENERATE(0u, 1u);
   const Slot holder = mount.cluster.holders(7, mount.file.attributes.layout)[copy];
@@ -85,6 +87,7 @@ TEST_CASE("a copy that is gone behind the kernel's pages is fetched again after 
 }
 
 TEST_CASE("copies that agree are left alone, and opens that follow one another share a check", "[client]") {
+  const OriginalLayout original_layout;
   Kept mount;
   const auto audits = [&mount] {
     std::uint32_t count = 0;

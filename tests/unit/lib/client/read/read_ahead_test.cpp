@@ -30,6 +30,8 @@ struct Reading : Mounted {
     for (const FakeStore& store : cluster.stores) count += store.data_reads;
     return count;
   }
+  /// No read of these tests crosses the end of a stripe of the installed size.
+  std::uint32_t ranges_per_read() const { return cluster.settings.is_installed ? 1 : 4; }
   /// Reads the first steps of the file, so that more of it is fetched ahead.
   void begin_in_order(int steps = 4) {
     for (int i = 0; i < steps; ++i) CHECK((read(file.handle, i * kStep, kStep) == expected(i * kStep, kStep)));
@@ -59,7 +61,13 @@ struct BesideOthers : Reading {
     REQUIRE(next->ok());
     const ByteView got = next->value();
     CHECK((std::vector<std::byte>(got.begin(), got.end()) == expected(offset, size)));
-    return (filesystem->counters().blocks_verified - before) * 512 - others.size() * 4096;
+    return (filesystem->counters().blocks_verified - before) * test_block_size() - others.size() * 4096;
+  }
+
+  /// Returns the size of the largest piece that begins at `offset`. With stripes, a piece ends where its stripe does.
+  std::uint64_t largest_piece_at(std::uint64_t offset) const {
+    const std::uint64_t stripe = std::uint64_t{cluster.settings.stripe_blocks} * cluster.settings.block_size;
+    return cluster.settings.is_installed ? stripe - offset % stripe : timing::kReadAheadPerHandleMax;
   }
 
   std::array<HandleId, 2> others = {open(), open()};
@@ -68,25 +76,28 @@ struct BesideOthers : Reading {
 }  // namespace
 
 TEST_CASE("a file read in order is fetched in large pieces, before it is asked for", "[client]") {
+  const ReadAudit read_audit;
   Reading mount;
   for (std::uint64_t offset = 0; offset < kFileSize; offset += kStep)
     REQUIRE((mount.read(mount.file.handle, offset, kStep) == mount.expected(offset, kStep)));
   CHECK(mount.read(mount.file.handle, kFileSize, kStep).empty());
-  // Two reads before it is known to be in order, then pieces up to 1, 2, 4 and 6 MiB, of four ranges each.
-  CHECK(mount.data_reads() == 4 * (2 + 4));
+  // Two reads before it is known to be in order, then pieces up to 1, 2, 4 and 6 MiB.
+  CHECK(mount.data_reads() == mount.ranges_per_read() * (2 + 4));
   // All of it was checked twice.
   mount.cluster.world.run_for(1s);
-  CHECK(mount.filesystem->counters().blocks_audited >= kFileSize / 512);
+  CHECK(mount.filesystem->counters().blocks_audited >= kFileSize / test_block_size());
 }
 
 TEST_CASE("reads here and there fetch nothing ahead", "[client]") {
+  const ReadAudit read_audit;
   Reading mount;
   for (const std::uint64_t offset : {5u << 20, 1u << 20, 3u << 20, 2u << 20, 4u << 20})
     CHECK((mount.read(mount.file.handle, offset, 4096) == mount.expected(offset, 4096)));
-  CHECK(mount.data_reads() == 5 * 4);
+  CHECK(mount.data_reads() == 5 * mount.ranges_per_read());
   // Their other copies are checked together, and none is forgotten.
   mount.cluster.world.run_for(1s);
-  CHECK(mount.filesystem->counters().blocks_audited == 5 * 8);
+  CHECK(mount.filesystem->counters().blocks_audited ==
+        5 * test_blocks_in(4096) * (mount.cluster.settings.copy_count - 1));
 }
 
 TEST_CASE("while others read too, what comes next is fetched with what is asked for, and not before", "[client]") {
@@ -97,7 +108,7 @@ TEST_CASE("while others read too, what comes next is fetched with what is asked 
   CHECK(mount.fetched_by_reading(handle, kStep) == kFirstEnd - kStep);
   for (std::uint64_t offset = 2 * kStep; offset < kFirstEnd; offset += kStep)
     CHECK(mount.fetched_by_reading(handle, offset) == 0);
-  CHECK(mount.fetched_by_reading(handle, kFirstEnd) == timing::kReadAheadPerHandleMax);
+  CHECK(mount.fetched_by_reading(handle, kFirstEnd) == mount.largest_piece_at(kFirstEnd));
 }
 
 TEST_CASE("while others read too, nothing is fetched that would not answer all of the read", "[client]") {
@@ -167,7 +178,7 @@ TEST_CASE("while others read too, a handle holds no more than what it is reading
   for (std::uint64_t i = 0; i < timing::kReadAheadBytesMax / timing::kReadAheadPerHandleMax; ++i) {
     const HandleId handle = mount.open();
     for (std::uint64_t step = 0; step < 8; ++step) mount.fetched_by_reading(handle, step * kStep);
-    CHECK(mount.fetched_by_reading(handle, 8 * kStep) == timing::kReadAheadPerHandleMax);
+    CHECK(mount.fetched_by_reading(handle, 8 * kStep) == mount.largest_piece_at(8 * kStep));
   }
 }
 
@@ -191,7 +202,7 @@ TEST_CASE("who reads slowly has nothing fetched ahead that would be too old by t
     REQUIRE((mount.read(mount.file.handle, offset, kStep) == mount.expected(offset, kStep)));
     mount.cluster.world.run_for(100ms);
   }
-  CHECK(mount.filesystem->counters().blocks_verified - before == kFileSize / 512);
+  CHECK(mount.filesystem->counters().blocks_verified - before == kFileSize / test_block_size());
 }
 
 TEST_CASE("what was fetched ahead does not hide what this mount writes", "[client]") {
@@ -252,7 +263,7 @@ TEST_CASE("many files read in order have no more fetched ahead than a mount may 
   for (std::uint64_t offset = 0; offset < kRead; offset += kStep)
     for (const HandleId reader : readers) REQUIRE(mount.read(reader, offset, kStep).size() == kStep);
   mount.cluster.world.run_for(100ms);
-  const std::uint64_t fetched = (mount.filesystem->counters().blocks_verified - before) * 512;
+  const std::uint64_t fetched = (mount.filesystem->counters().blocks_verified - before) * test_block_size();
   CHECK(fetched >= timing::kReadAheadBytesMax);
   CHECK(fetched <= kReaders * kRead + timing::kReadAheadBytesMax);
 }
@@ -268,7 +279,7 @@ TEST_CASE("descriptors that are open and idle leave room to fetch ahead for othe
   const HandleId reading = mount.open();
   for (std::uint64_t offset = 0; offset < kFileSize; offset += kStep)
     REQUIRE(mount.read(reading, offset, kStep).size() == kStep);
-  CHECK(mount.data_reads() - before == 4 * (2 + 4));
+  CHECK(mount.data_reads() - before == mount.ranges_per_read() * (2 + 4));
 }
 
 TEST_CASE("reading in order goes on while a server is away, and waits only for what it needs", "[client]") {

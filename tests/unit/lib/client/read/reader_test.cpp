@@ -22,6 +22,7 @@ Opened make_damaged(Mounted& mount) {
 }
 
 TEST_CASE("a damaged copy is never read, and is mended within the second", "[client]") {
+  const ReadAudit read_audit;
   Mounted mount;
   const Opened file = make_damaged(mount);
   CHECK((mount.read(file.handle, 0, 20'000) == pattern(20'000, 1)));
@@ -32,39 +33,43 @@ TEST_CASE("a damaged copy is never read, and is mended within the second", "[cli
 }
 
 TEST_CASE("a missing copy is mended by a read", "[client]") {
+  const ReadAudit read_audit;
   Mounted mount(2);
   const Opened file = mount.create("a");
-  const auto bytes = pattern(5000, 1);
+  const std::uint32_t size = 10 * test_block_size() - 120;
+  const auto bytes = pattern(size, 1);
   mount.write(file.handle, 0, bytes);
   mount.flush(file.handle);
   auto& blocks = mount.cluster.stores[0].blocks;
   blocks.erase({file.attributes.inode, 3});
   // From server 0 the block may come as zeros this once: it says that it was never written.
-  (void)mount.cluster.run(mount.filesystem->read(file.handle, 0, 5000));
+  (void)mount.cluster.run(mount.filesystem->read(file.handle, 0, size));
   mount.cluster.world.run_for(900ms);
   CHECK(blocks.count({file.attributes.inode, 3}) == 1);
-  CHECK((mount.read(file.handle, 0, 5000) == bytes));
+  CHECK((mount.read(file.handle, 0, size) == bytes));
 }
 
 TEST_CASE("a block without a good copy is EIO, and its neighbours are not", "[client]") {
   Mounted mount;
   const Opened file = mount.create("a");
-  const auto bytes = pattern(5120, 1);
+  const auto bytes = pattern(10 * test_block_size(), 1);
   mount.write(file.handle, 0, bytes);
   mount.flush(file.handle);
   for (FakeStore& store : mount.cluster.stores) {
     const auto found = store.blocks.find({file.attributes.inode, 4});
     if (found != store.blocks.end()) found->second.is_damaged = true;
   }
-  CHECK(mount.cluster.run(mount.filesystem->read(file.handle, 4 * 512, 512)).code() == ErrorCode::Io);
+  CHECK(mount.cluster.run(mount.filesystem->read(file.handle, 4 * test_block_size(), test_block_size())).code() ==
+        ErrorCode::Io);
   // Its servers hear of the damage at once, and record it.
   mount.cluster.world.run_for(100ms);
   std::uint32_t repairs = 0;
   for (const FakeStore& store : mount.cluster.stores) repairs += store.repairs;
-  CHECK(repairs == 2);
-  CHECK((mount.read(file.handle, 0, 4 * 512) == std::vector<std::byte>(bytes.begin(), bytes.begin() + 4 * 512)));
-  CHECK(mount.read(file.handle, 5 * 512, 512) ==
-        std::vector<std::byte>(bytes.begin() + 5 * 512, bytes.begin() + 6 * 512));
+  CHECK(repairs == mount.cluster.settings.copy_count);
+  CHECK((mount.read(file.handle, 0, 4 * test_block_size()) ==
+         std::vector<std::byte>(bytes.begin(), bytes.begin() + 4 * test_block_size())));
+  CHECK(mount.read(file.handle, 5 * test_block_size(), test_block_size()) ==
+        std::vector<std::byte>(bytes.begin() + 5 * test_block_size(), bytes.begin() + 6 * test_block_size()));
 }
 
 TEST_CASE("others get their turn while a long answer is verified", "[client]") {
@@ -123,7 +128,7 @@ struct ReadAside {
   Scope scope;
 };
 
-TEST_CASE_METHOD(ReadAside, "other threads verify a large read, and find its damage", "[client]") {
+TEST_CASE_METHOD(InOriginalLayout<ReadAside>, "other threads verify a large read, and find its damage", "[client]") {
   // A small read neither needs them nor waits for them.
   CHECK((mount.read(file.handle, 512, 512) == std::vector<std::byte>(bytes.begin() + 512, bytes.begin() + 1024)));
   verifiers.run_last_first();
@@ -135,7 +140,7 @@ TEST_CASE_METHOD(ReadAside, "other threads verify a large read, and find its dam
   CHECK(mount.filesystem->counters().blocks_mended == 21);
 }
 
-TEST_CASE_METHOD(ReadAside, "a read and its mount may end before their verifiers", "[client]") {
+TEST_CASE_METHOD(InOriginalLayout<ReadAside>, "a read and its mount may end before their verifiers", "[client]") {
   scope.cancel_all();
   mount.filesystem.reset();
   verifiers.run_last_first();
@@ -218,6 +223,7 @@ TEST_CASE("a read that only an incomplete server could answer waits until it is 
 }
 
 TEST_CASE("without audit a read mends nothing but what it has seen to be damaged", "[client]") {
+  const OriginalLayout original_layout;
   Options options;
   options.audit = false;
   Mounted mount(3, options);

@@ -44,6 +44,7 @@ struct SyncedFile {
 }  // namespace
 
 TEST_CASE("synced writes go to all holders at once when their versions are promised", "[client]") {
+  const OriginalLayout original_layout;
   Mounted mount(4);
   SyncedFile file(mount);
   for (int i = 0; i < 2; ++i) {
@@ -73,6 +74,7 @@ TEST_CASE("synced writes go to all holders at once when their versions are promi
 }
 
 TEST_CASE("what a holder does not take directly is written in the ordinary way", "[client]") {
+  const OriginalLayout original_layout;
   Mounted mount(3);
   SyncedFile file(mount);
   for (int i = 0; i < 3; ++i) file.write_and_sync(0, 1536);
@@ -123,6 +125,7 @@ using Sent = std::pair<std::size_t, std::size_t>;
 }  // namespace
 
 TEST_CASE("the first write to a new file goes to all holders at once when versions are promised for it", "[client]") {
+  const OriginalLayout original_layout;
   Mounted mount(4);
   NewFiles files(mount);
   files.make(4096);
@@ -143,6 +146,7 @@ TEST_CASE("the first write to a new file goes to all holders at once when versio
 }
 
 TEST_CASE("a version that was promised after a file was made is not used for it", "[client]") {
+  const OriginalLayout original_layout;
   Mounted mount(4);
   NewFiles files(mount);
   const Opened early = mount.create("early");

@@ -101,7 +101,10 @@ TEST_CASE("once a disk is full the write itself fails, until there is space agai
   mount.write(first.handle, 0, pattern(4000, 1));
   CHECK(mount.cluster.run(mount.filesystem->flush(first.handle)).code() == ErrorCode::NoSpace);
   // Programs that do not look at what close() says hear of it, too.
-  const Opened second = mount.create("b");
+  Opened second = mount.create("b");
+  // The mount knows only of the ranges that have refused a write, and with stripes a small file lies in one range.
+  while (mount.cluster.settings.is_installed && second.attributes.layout.start != first.attributes.layout.start)
+    second = mount.create("b" + std::to_string(second.attributes.inode));
   CHECK(mount.cluster.run(mount.write_task(second.handle, 0, pattern(4000, 2))).code() == ErrorCode::NoSpace);
   CHECK(mount.cluster.run(mount.filesystem->flush(second.handle)).code() == ErrorCode::NoSpace);
   for (FakeStore& store : mount.cluster.stores) store.write_refusal.reset();
@@ -176,6 +179,7 @@ TEST_CASE("lost bytes fail two writes, as the kernel may have swallowed the firs
 }
 
 TEST_CASE("a file ends at the first byte for which there was no space", "[client]") {
+  const OriginalLayout original_layout;
   Mounted mount;
   const Opened file = mount.create("a");
   const InodeNumber inode = file.attributes.inode;
@@ -206,6 +210,7 @@ TEST_CASE("a file ends at the first byte for which there was no space", "[client
 }
 
 TEST_CASE("a write that waits for room while the one before it is lost leaves no gap", "[client]") {
+  const OriginalLayout original_layout;
   Mounted mount;
   const Opened file = mount.create("a");
   mount.write(file.handle, 0, pattern(1024, 1));
@@ -249,6 +254,7 @@ TEST_CASE("a hole over bytes that still wait leaves the file as long as they mad
 }
 
 TEST_CASE("a full disk takes nothing from a file that was told of", "[client]") {
+  const OriginalLayout original_layout;
   Mounted mount;
   const Opened file = mount.create("a");
   const InodeNumber inode = file.attributes.inode;
@@ -328,6 +334,7 @@ TEST_CASE("a partly stored write is cut off although it was sent anew before it 
 }
 
 TEST_CASE("a partly stored write is cut off although an earlier block was given up before it", "[client]") {
+  const OriginalLayout original_layout;
   Mounted mount;
   const Opened file = mount.create("a");
   fill_range(mount, file.attributes.layout, 0);
@@ -341,6 +348,7 @@ TEST_CASE("a partly stored write is cut off although an earlier block was given 
 }
 
 TEST_CASE("what is written while the rest is cut off is kept", "[client]") {
+  const OriginalLayout original_layout;
   Mounted mount;
   const Opened file = mount.create("a");
   const InodeNumber inode = file.attributes.inode;
@@ -367,7 +375,8 @@ TEST_CASE("a write that asks for it returns when it is on the device", "[client]
   PreparedWrite bytes = prepare_write(0, Buffer::copy_of(pattern(512, 1)), block_size_of(file.handle));
   REQUIRE(mount.cluster.run(mount.filesystem->write(file.handle, std::move(bytes), {.sync = true})));
   const auto is_synced = [](const FakeStore& store) { return store.synced > 0 && store.synced == store.position; };
-  CHECK(std::count_if(mount.cluster.stores.begin(), mount.cluster.stores.end(), is_synced) == 2);
+  CHECK(std::count_if(mount.cluster.stores.begin(), mount.cluster.stores.end(), is_synced) ==
+        mount.cluster.settings.copy_count);
 }
 
 TEST_CASE("with a timeout a write ends with EIO instead of waiting for ever", "[client]") {
