@@ -175,9 +175,11 @@ Task<Result<Opened>> Handles::do_create(protocol::MakeRequest request, OpenFlags
   const std::uint64_t made_after = first_versions_.count();
   const std::uint64_t freeze = meta_.newest_freeze();
   const Reporter::Making making(reporter_);
+  const Inodes::Listener listener(inodes_, Inodes::Listener::kAny);
   const auto answer = co_await names_.make_inode(std::move(request));
   if (!answer) co_return answer.error();
   const File file = inodes_.open(answer->reply, answer->change.epoch);
+  listener.pass_on_to(*file);
   Inodes::record_freeze(*file, freeze);
   file->use_.made_after = made_after;
   reporter_.record_open(file, flags.write, session, answer->change);

@@ -96,9 +96,11 @@ void Inodes::hear_of(const protocol::ChangesRequest::Answer& changes) {
   for (const InodeNumber inode : changes.inodes)
     if (const File file = find(inode)) ++file->changes_heard_;
   if (changes.unknown)
-    for (auto& [inode, has_changed] : listeners_) has_changed = true;
+    for (auto& [inode, news] : listeners_) news.has_changed = true;
   for (const InodeNumber inode : changes.inodes)
-    for (auto [at, end] = listeners_.equal_range(inode); at != end; ++at) at->second = true;
+    for (auto [at, end] = listeners_.equal_range(inode); at != end; ++at) at->second.has_changed = true;
+  for (auto [at, end] = listeners_.equal_range(Listener::kAny); at != end; ++at)
+    at->second.changed.insert(at->second.changed.end(), changes.inodes.begin(), changes.inodes.end());
 }
 
 void Inodes::record_name(InodeNumber inode, std::string name) {

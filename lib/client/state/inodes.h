@@ -2,10 +2,12 @@
 // better laid over them; and the table of those open files. Loop thread only.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <string>
 #include <unordered_map>
+#include <vector>
 
 #include "base/error.h"
 #include "client/cache/meta_cache.h"
@@ -68,17 +70,25 @@ class Inodes {
   /// Catches the news of a change that overtakes the answer to an open, when there may be no OpenFile to count it.
   class Listener {
    public:
-    Listener(Inodes& inodes, InodeNumber inode) : inodes_(inodes), entry_(inodes.listeners_.emplace(inode, false)) {}
+    /// A create does not know the number of its inode yet, and listens for all.
+    static constexpr InodeNumber kAny = 0;
+    struct News {
+      bool has_changed = false;
+      std::vector<InodeNumber> changed = {};  // only for kAny
+    };
+
+    Listener(Inodes& inodes, InodeNumber inode) : inodes_(inodes), entry_(inodes.listeners_.emplace(inode, News())) {}
     Listener(const Listener&) = delete;
     Listener& operator=(const Listener&) = delete;
     ~Listener() { inodes_.listeners_.erase(entry_); }
     void pass_on_to(OpenFile& file) const {
-      if (entry_->second) record_change(file);
+      const News& news = entry_->second;
+      if (news.has_changed || std::ranges::count(news.changed, file.inode) > 0) record_change(file);
     }
 
    private:
     Inodes& inodes_;
-    std::multimap<InodeNumber, bool>::iterator entry_;
+    std::multimap<InodeNumber, News>::iterator entry_;
   };
 
   /// Null: nobody goes on after this process.
@@ -99,7 +109,7 @@ class Inodes {
   MetaClient& meta_;
   MetaCache& cache_;
   std::unordered_map<InodeNumber, File> files_;
-  std::multimap<InodeNumber, bool> listeners_;  // true: another mount has changed the inode
+  std::multimap<InodeNumber, Listener::News> listeners_;
   std::unordered_map<InodeNumber, std::string> names_;
 };
 
