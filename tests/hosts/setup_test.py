@@ -53,7 +53,7 @@ class Setup(InstalledScenario):
         self.assertEqual((root["copies"], root["write_min"]), (3, 2))
         cl.type(f"echo draft > {MNT}/deleted && rm {MNT}/deleted")
         self.assertIn("deleted", cl.type(f"mend trash list {MNT}"))
-        self.assertEqual(sorted(re.findall(r" (\w+) at \S+ fetched the key", cl.type("mend events"))),
+        self.assertEqual(sorted(re.findall(r" (\w+) at \S+ fetched the cluster key", cl.type("mend events"))),
                          ["cl", "early", "h2", "h3"])
         for machine, command in ((h1, f"mend init {DISKS}"), (h2, f"mend join {token} {DISKS}"), (cl, f"mend join {token}")):
             before = machine.settings()

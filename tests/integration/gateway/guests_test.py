@@ -81,6 +81,7 @@ class Guests(Scenario):
             self.assertEqual(run("./mend", "snapshot", "create", folder, "secret-name").returncode, 0)
             eventually((folder / ".snap/secret-name").exists, "the snapshot is taken")
             (folder / "file").unlink()
+        system.empty_trash()  # so that only the snapshots keep the deleted files
 
         def snapshots(who):
             return json.loads(fetch(who, gateway.port, "/api/status"))["snapshots"]

@@ -117,6 +117,8 @@ os.stat({str(mount.path / ".snap")!r})
 
     def test_a_started_program_does_not_wait_for_what_its_parent_wrote(self):
         system = self.cluster()
+        # The settings have just made new replica sets. A write is synchronous until the mount has learnt of them.
+        (system.mnt / "first").write_bytes(b"x")
         user = self.user(system, f"""
 import subprocess
 file = open({str(system.mnt / "file")!r}, "wb", buffering=0)

@@ -299,7 +299,7 @@ class Space(WithTrash):
         self.assertNotIn("/0", kept)
         self.assertEqual(kept, [f"/{number}" for number in range(10 - len(kept), 10)])
         eventually(lambda: shutil.disk_usage(self.mnt).used < 5 * MIB, "df counts the trash as free")
-        self.assertIn("space was short", self.said("status"))
+        self.assertIn("Space was short", self.said("status"))
         self.assertIn("trash", self.said("events"))
 
     def test_set_and_status_tell_of_a_trash_without_space(self):
