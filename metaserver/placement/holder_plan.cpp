@@ -191,6 +191,7 @@ std::optional<std::vector<Slot>> HolderPlan::next_holders(RingLook& look, const 
   if (list.holders.size() < list.copy_count) missing_.try_emplace(list.range, Missing{look.now, {}});
   if (auto holders = without_failed(look, list)) return holders;
   if (auto holders = with_slow_back(look, list)) return holders;
+  if (auto holders = with_former_holder(look, list)) return holders;
   if (auto holders = with_replacements(look, list)) return holders;
   if (auto holders = without_given_up(look, list)) return holders;
   if (auto holders = with_other_primary(look, list)) return holders;
@@ -263,6 +264,18 @@ std::optional<std::vector<Slot>> HolderPlan::with_slow_back(RingLook& look, cons
   look.give(slow, list.range);
   trust_.note_return(slow);
   return exchanged(list, slow, slow);
+}
+
+/// Two hosts were offline at overlapping times, and the first is back. Writes wait for the second, which cannot leave
+/// the replica set before the first has rejoined it.
+std::optional<std::vector<Slot>> HolderPlan::with_former_holder(RingLook& look, const HolderList& list) {
+  const auto has_failed = [&](const Holder& holder) { return look.has_failed(holder.slot); };
+  if (list.holders.size() >= list.copy_count || std::ranges::none_of(list.holders, has_failed)) return std::nullopt;
+  const std::optional<Slot> former = former_holder_of(look, list);
+  if (!former || !look.has_source(list, list.slots())) return std::nullopt;
+  look.give(*former, list.range);
+  trust_.note_return(*former);
+  return exchanged(list, *former, *former);
 }
 
 /// It is alive and has nearly all of the range, so nobody takes its place, however short `replace_after` is.

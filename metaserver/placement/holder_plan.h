@@ -50,6 +50,7 @@ class HolderPlan {
   std::optional<std::vector<Slot>> without_failed(RingLook& look, const HolderList& list);
   std::optional<std::vector<Slot>> without_slow(RingLook& look, const HolderList& list, Slot slow);
   std::optional<std::vector<Slot>> with_slow_back(RingLook& look, const HolderList& list);
+  std::optional<std::vector<Slot>> with_former_holder(RingLook& look, const HolderList& list);
   bool awaits_slow(const RingLook& look, const Missing& missing) const;
   std::optional<std::vector<Slot>> with_replacements(RingLook& look, const HolderList& list);
   std::optional<std::vector<Slot>> with_one_more(RingLook& look, const HolderList& list);

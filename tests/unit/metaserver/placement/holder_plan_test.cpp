@@ -38,6 +38,19 @@ TEST_CASE("writes go on without a dead server, and it comes back at the end of t
   CHECK(model.is_whole());
 }
 
+TEST_CASE("writes go on once the first of two offline servers is back", "[plan]") {
+  HolderModel model(3, 3, 2);
+  model.servers[1].state = Condition::Dead;
+  model.run(5s);
+  model.servers[2].state = Condition::Dead;
+  model.run(5s);
+  REQUIRE(model.lists.ranges_of(2).size() == 3);
+  model.servers[1].state = Condition::Up;
+  model.run(15s);
+  CHECK(model.lists.ranges_of(1).size() == 3);
+  CHECK(model.lists.ranges_of(2).empty());
+}
+
 TEST_CASE("a silent server leaves when it cannot answer reads any more, and not sooner", "[plan]") {
   HolderModel model(3, 2, 1);
   model.run(5s);
