@@ -16,7 +16,7 @@ TEST_CASE_METHOD(TwoServers, "a blank dataserver waits, says so, and takes no bl
   CHECK(call_struct(0, "node.status").at("state") == rpc::Value("waiting"));
   CHECK(call_struct(0, "node.identity").at("adopted") == rpc::Value(false));
   CHECK(process(0).log().contains("waiting for a metaserver: mount once, or pass --metaserver"));
-  CHECK(call(0, "block.put", {7, 0, kData, 0}).code() == ErrorCode::Unavailable);
+  CHECK(call(0, "block.put", {7, 0, block_data, new_file()}).code() == ErrorCode::Unavailable);
   CHECK(call(0, "block.get", {7, 0}).code() == ErrorCode::NotFound);
   CHECK(call(0, "block.corrupt", {7, 0, "flip"}).code() == ErrorCode::NotFound);
 }
@@ -57,10 +57,10 @@ TEST_CASE_METHOD(TwoServers, "a block written by hand is on both servers, verifi
   REQUIRE(call_struct(0, "node.status").at("takes_writes") == rpc::Value(true));
   CHECK(call_struct(0, "node.status").at("state") == rpc::Value("serving"));
 
-  const rpc::Struct written = call_struct(0, "block.put", {7, 4, kData, 0});
+  const rpc::Struct written = put(4);
   for (Slot slot = 0; slot < kSlots; ++slot) {
-    const rpc::Struct got = call_struct(slot, "block.get", {7, "4"});
-    CHECK(got.at("data") == kData);
+    const rpc::Struct got = call_struct(slot, "block.get", {7, std::to_string(block_at(4))});
+    CHECK(got.at("data") == block_data);
     CHECK(got.at("version") == written.at("version"));
     const rpc::Array blocks = call_array(slot, "block.list", {7});
     REQUIRE(blocks.size() == 1);
@@ -68,15 +68,15 @@ TEST_CASE_METHOD(TwoServers, "a block written by hand is on both servers, verifi
     CHECK(call_array(slot, "file.list").size() == 1);
   }
 
-  const rpc::Struct damage = call_struct(1, "block.corrupt", {7, 4, "flip", 5});
+  const rpc::Struct damage = call_struct(1, "block.corrupt", {7, block_at(4), "flip", 5});
   CHECK(damage.at("old") != damage.at("new"));
-  CHECK(call_struct(1, "block.verify", {7}).at("bad") == rpc::Value(rpc::Array{rpc::Value(4)}));
-  CHECK(call_struct(1, "block.get", {7, 4}).at("state") == rpc::Value("bad"));
-  CHECK(call_struct(1, "block.repair", {7, 4}).at("repaired") == rpc::Value(1));
+  CHECK(call_struct(1, "block.verify", {7}).at("bad") == rpc::Value(rpc::Array{rpc::Value(block_at(4))}));
+  CHECK(call_struct(1, "block.get", {7, block_at(4)}).at("state") == rpc::Value("bad"));
+  CHECK(call_struct(1, "block.repair", {7, block_at(4)}).at("repaired") == rpc::Value(1));
   CHECK(call_struct(1, "block.verify", {7}).at("bad") == rpc::Value(rpc::Array{}));
 
-  (void)call_struct(0, "block.remove", {7, 4});
-  CHECK(call_struct(1, "block.get", {7, 4}).at("state") == rpc::Value("hole"));
+  (void)call_struct(0, "block.remove", {7, block_at(4)});
+  CHECK(call_struct(1, "block.get", {7, block_at(4)}).at("state") == rpc::Value("hole"));
 }
 
 TEST_CASE_METHOD(TwoServers, "a server that has lost all of a file has it mended by who knows where it is",
@@ -84,8 +84,9 @@ TEST_CASE_METHOD(TwoServers, "a server that has lost all of a file has it mended
   start_all();
   make_all_ready();
   // As ns.locate tells it, of a file in a folder with settings of its own.
-  const rpc::Struct located{{"ring", "1"},     {"start", 0}, {"slot_count", 2}, {"block_size", 4096},
-                            {"copy_count", 2}, {"inode", 7}, {"size", 4096}};
+  const rpc::Struct located{
+      {"ring", "1"},     {"start", 0}, {"slot_count", 2}, {"block_size", 4096},
+      {"copy_count", 2}, {"inode", 7}, {"size", 4096},    {"stripe_blocks", settings.stripe_blocks}};
   const rpc::Value data = rpc::Bytes{std::string(4096, 'q')};
   (void)call_struct(0, "block.put", {8, 0, data, located});
   (void)call_struct(1, "block.corrupt", {8, 0, "delete"});
@@ -99,10 +100,10 @@ TEST_CASE_METHOD(TwoServers, "a scrub finds and mends damage that nobody has rea
   start_all();
   make_all_ready();
   constexpr int kBlocks = 40;
-  for (int block = 0; block < kBlocks; block += 2) (void)call_struct(0, "block.put", {7, block, kData, 0});
-  (void)call_struct(1, "block.corrupt", {7, 4, "flip", 5});
-  (void)call_struct(1, "block.corrupt", {7, 8, "zero", 6});
-  (void)call_struct(1, "block.corrupt", {7, 10, "stale", 7});
+  for (int block = 0; block < kBlocks; block += 2) (void)put(block);
+  (void)call_struct(1, "block.corrupt", {7, block_at(4), "flip", 5});
+  (void)call_struct(1, "block.corrupt", {7, block_at(8), "zero", 6});
+  (void)call_struct(1, "block.corrupt", {7, block_at(10), "stale", 7});
 
   CHECK(call_struct(1, "scrub.start").at("running") == rpc::Value(true));
   REQUIRE(world.run_until([&] { return call_struct(1, "scrub.status").at("running") == rpc::Value(false); }));
@@ -123,8 +124,8 @@ TEST_CASE_METHOD(TwoServers, "a scrub finds and mends damage that nobody has rea
 TEST_CASE_METHOD(TwoServers, "a scrub begins by itself", "[dataserver][scrub]") {
   start_all();
   make_all_ready();
-  (void)call_struct(0, "block.put", {7, 4, kData, 0});
-  (void)call_struct(1, "block.corrupt", {7, 4, "flip", 5});
+  (void)put(4);
+  (void)call_struct(1, "block.corrupt", {7, block_at(4), "flip", 5});
   world.run_for(ScrubOptions().first);
   REQUIRE(world.run_until([&] { return call_struct(1, "scrub.status").at("passes") == rpc::Value(1); }));
   CHECK(call_struct(1, "scrub.status").at("blocks_mended") == rpc::Value(1));
@@ -133,11 +134,12 @@ TEST_CASE_METHOD(TwoServers, "a scrub begins by itself", "[dataserver][scrub]") 
 TEST_CASE_METHOD(TwoServers, "calls by hand that make no sense are refused with a sentence", "[dataserver]") {
   start_all();
   make_all_ready();
-  (void)call_struct(0, "block.put", {7, 0, kData, 0});
-  CHECK(call(1, "block.put", {7, 0, kData}).code() == ErrorCode::Refused);   // not the primary
-  CHECK(call(0, "block.put", {8, 0, kData}).code() == ErrorCode::NotFound);  // where does the file start?
-  CHECK(call(0, "block.put", {8, 0, kData, 99}).code() == ErrorCode::InvalidArgument);
-  CHECK(call(0, "block.put", {7, 0, rpc::Bytes{std::string(513, 'x')}}).code() == ErrorCode::InvalidArgument);
+  (void)put(0);
+  CHECK(call(1, "block.put", {7, 0, block_data}).code() == ErrorCode::Refused);   // not the primary
+  CHECK(call(0, "block.put", {8, 0, block_data}).code() == ErrorCode::NotFound);  // where does the file start?
+  CHECK(call(0, "block.put", {8, 0, block_data, 99}).code() == ErrorCode::InvalidArgument);
+  CHECK(call(0, "block.put", {7, 0, rpc::Bytes{std::string(settings.block_size + 1, 'x')}}).code() ==
+        ErrorCode::InvalidArgument);
   CHECK(call(0, "block.get", {7, -1}).code() == ErrorCode::InvalidArgument);
   CHECK(call(0, "block.get", {7, "18446744073709551615"}).code() == ErrorCode::InvalidArgument);
   CHECK(call(0, "block.get", {7}).code() == ErrorCode::InvalidArgument);
@@ -151,7 +153,7 @@ TEST_CASE_METHOD(TwoServers, "leave to write ends when the metaserver is silent"
   make_all_ready();
   world.run_for(timing::kWriteGrant);
   CHECK(call_struct(0, "node.status").at("takes_writes") == rpc::Value(false));
-  CHECK(call(0, "block.put", {7, 0, kData, 0}).code() == ErrorCode::Unavailable);
+  CHECK(call(0, "block.put", {7, 0, block_data, new_file()}).code() == ErrorCode::Unavailable);
   CHECK(call_struct(0, "node.status").at("state") == rpc::Value("serving"));
   CHECK(process(0).log().contains("the metaserver does not call"));
 }
@@ -184,15 +186,15 @@ TEST_CASE_METHOD(TwoServers, "cuts and extents are for its own cluster", "[datas
   };
   CHECK(ask().code() == ErrorCode::Unavailable);
   make_all_ready();
-  (void)call_struct(0, "block.put", {7, 4, kData, 0});
+  (void)put(4);
   protocol::FileRef file;
   file.inode = 7;
-  file.layout.ring = 1;
-  file.layout.slot_count = kSlots;
+  file.layout = layout;
   request.files = {file};
-  CHECK(ask().value().sizes == std::vector<std::uint64_t>{5 * 512});
+  const auto offset_of = [&](int place) { return static_cast<std::uint64_t>(block_at(place)) * settings.block_size; };
+  CHECK(ask().value().sizes == std::vector<std::uint64_t>{offset_of(4) + settings.block_size});
   // A cut that the metaserver knows and has not told yet ends the data too, now and for whoever asks later.
-  request.files[0].cuts.add({1, 2 * 512 + 100});
+  request.files[0].cuts.add({1, offset_of(2) + 100});
   CHECK(ask().value().sizes == std::vector<std::uint64_t>{0});
   request.files = {file};
   CHECK(ask().value().sizes == std::vector<std::uint64_t>{0});

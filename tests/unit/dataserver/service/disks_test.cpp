@@ -100,11 +100,11 @@ TEST_CASE_METHOD(TwoServers, "heartbeats tell the location and the bytes of each
   given.location = {.host = "h1", .rack = "r1"};
   REQUIRE((start(given)->serving() && start(options(1))->serving()));
   make_all_ready();
-  (void)call_struct(0, "block.put", {7, 4, kData, 0});
+  (void)put(4);
   const protocol::HeartbeatReply reply = beat(heartbeat(0)).value();
   CHECK(reply.location == given.location);
   REQUIRE(reply.ranges.size() == 2);
-  CHECK(reply.ranges[0].bytes > kContent.size());
+  CHECK(reply.ranges[0].bytes > settings.block_size);
   CHECK(reply.ranges[1].bytes == 0);
   CHECK(reply.stored_bytes == reply.ranges[0].bytes);
 }
@@ -112,7 +112,7 @@ TEST_CASE_METHOD(TwoServers, "heartbeats tell the location and the bytes of each
 TEST_CASE_METHOD(TwoServers, "idle dataservers do not talk to each other", "[dataserver][disks]") {
   start_all();
   make_all_ready();
-  (void)call_struct(0, "block.put", {7, 4, kData, 0});
+  (void)put(4);
   world.run_for(20s);
   const std::uint64_t sent = world.network().delivered_count();
   world.run_for(60s);
@@ -127,7 +127,7 @@ TEST_CASE_METHOD(TwoServers, "a scrub comes when it is due, however often the se
   };
   start_all();
   make_all_ready();
-  (void)call_struct(0, "block.put", {7, 4, kData, 0});
+  (void)put(4);
   process(1).kill();
   restart_after(ScrubOptions().first - 1min);
   world.run_for(2min);
@@ -158,7 +158,7 @@ TEST_CASE_METHOD(TwoServers, "scrubs come as often as the options say, also afte
 
 TEST_CASE_METHOD(TwoServers, "a scrub says why it has not checked all", "[dataserver][scrub]") {
   DataServerOptions given = options(1);
-  given.store.segment_size = 4096;
+  given.store.segment_size = 8 * settings.block_size;
   REQUIRE((start(options(0))->serving() && start(given)->serving()));
   const auto unchecked = [&] {
     (void)call_struct(1, "scrub.start");
@@ -167,7 +167,7 @@ TEST_CASE_METHOD(TwoServers, "a scrub says why it has not checked all", "[datase
   };
   CHECK_THAT(unchecked(), Catch::Contains("no place in the filesystem"));
   make_all_ready();
-  for (int block = 0; block < 20; ++block) (void)call_struct(block % 2, "block.put", {7, block, kData, 0});
+  for (int block = 0; block < 20; ++block) (void)put(block);
 
   SECTION("nothing is lacking") { CHECK(unchecked().empty()); }
   SECTION("the other replica is silent") {
@@ -200,10 +200,10 @@ TEST_CASE_METHOD(TwoServers, "a scrub says why it has not checked all", "[datase
 TEST_CASE_METHOD(TwoServers, "a scrub goes on after a restart where it was", "[dataserver][scrub]") {
   constexpr int kBlocks = 120;
   DataServerOptions given = options(0);
-  given.store.segment_size = 4096;
+  given.store.segment_size = 8 * settings.block_size;
   REQUIRE((start(given)->serving() && start(options(1))->serving()));
   make_all_ready();
-  for (int block = 0; block < kBlocks; ++block) (void)call_struct(block % 2, "block.put", {7, block, kData, 0});
+  for (int block = 0; block < kBlocks; ++block) (void)put(block);
   process(0).disk().set_latency(200ms, 200ms);
   (void)call_struct(0, "scrub.start");
   const auto saved = [&] { return unpack<ScrubRecord>(process(0).disk().content("scrub").value()).value(); };
@@ -211,7 +211,8 @@ TEST_CASE_METHOD(TwoServers, "a scrub goes on after a restart where it was", "[d
   REQUIRE(saved().is_running);
   process(0).disk().set_latency(1ms, 1ms);
   // One that it has passed, and one of each range that it has not.
-  for (const int block : {0, kBlocks - 2, kBlocks - 1}) (void)call_struct(0, "block.corrupt", {7, block, "flip", 5});
+  for (const int block : {0, kBlocks - 2, kBlocks - 1})
+    (void)call_struct(0, "block.corrupt", {7, block_at(block), "flip", 5});
   process(0).kill();
   REQUIRE(start(given)->serving());
   CHECK(call_struct(0, "scrub.status").at("running") == rpc::Value(true));
@@ -230,7 +231,7 @@ TEST_CASE_METHOD(TwoServers, "a scrub of small records ends beside a writer, at 
   REQUIRE(start(options(1))->serving());
   make_all_ready();
   int block = 0;
-  for (; block < kBlocks; ++block) (void)call_struct(block % 2, "block.put", {7, block, kData, 0});
+  for (; block < kBlocks; ++block) (void)put(block);
   process(0).disk().set_latency(200us, 200us);
   const auto time_of_scrub = [&](bool is_busy) {
     const Time begun = world.now();
@@ -238,7 +239,7 @@ TEST_CASE_METHOD(TwoServers, "a scrub of small records ends beside a writer, at 
     while (rpc::flag(call_struct(0, "scrub.status"), "running") && world.now() < begun + 3s) {
       if (!is_busy) continue;
       host->server().store()->clients().record();
-      (void)call_struct(0, "block.put", {7, block += 2, kData, 0});
+      (void)put(block += 2);
     }
     CHECK(number_in(call_struct(0, "scrub.status"), "blocks_checked") == kBlocks);
     CHECK(number_in(call_struct(0, "scrub.status"), "blocks_total") == kBlocks);
@@ -252,19 +253,18 @@ TEST_CASE_METHOD(TwoServers, "a scrub of small records ends beside a writer, at 
 
 TEST_CASE_METHOD(TwoServers, "a scrub of small files takes few reads for a MiB, and none of the other copies",
                  "[dataserver][scrub]") {
-  constexpr std::uint32_t kBlocksInFile = 32;
+  constexpr std::uint64_t kFileSize = 16 << 10;
   constexpr std::uint64_t kMebibytes = 4;
   constexpr std::uint64_t kFiles = 64 * kMebibytes;
   const std::vector<std::shared_ptr<Host>> hosts{start(options(0)), start(options(1))};
   make_all_ready();
   Run run;
-  run.header.layout.ring = 1;
-  run.header.layout.slot_count = kSlots;
-  run.header.blocks = {0, kSlots, kBlocksInFile};
-  run.header.last_size = kBlockSizeDefault;
+  run.header.layout = layout;
+  run.header.blocks = run_in(layout, 0, test_blocks_in(kFileSize));
+  run.header.last_size = settings.block_size;
   run.data = Buffer::allocate(run.header.data_size());
   std::ranges::fill(run.data.writable(), std::byte{1});
-  run.digests = digests_of(run.data, kBlockSizeDefault);
+  run.digests = digests_of(run.data, settings.block_size);
   std::vector<std::uint64_t> reads(kSlots);
   for (Slot slot = 0; slot < kSlots; ++slot) {
     for (std::uint64_t file = 1; file <= kFiles; ++file) {
@@ -297,7 +297,7 @@ TEST_CASE_METHOD(TwoServers, "a dataserver counts the requests that its disk tak
   const auto requests_for_write = [&](Duration latency) {
     process(0).disk().set_latency(latency, latency);
     const auto before = number_in(call_struct(0, "node.status"), "disk_requests");
-    (void)call_struct(0, "block.put", {7, 0, kData, 0});
+    (void)put(0);
     world.run_for(3s);
     return number_in(call_struct(0, "node.status"), "disk_requests") - before;
   };

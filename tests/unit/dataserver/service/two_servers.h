@@ -8,6 +8,7 @@
 #include "rpc/client.h"
 #include "tests/sim/cluster/hosted.h"
 #include "tests/sim/world/world.h"
+#include "tests/unit/layouts.h"
 
 namespace mendfs::dataserver::test {
 
@@ -20,6 +21,9 @@ constexpr Slot kSlots = 2;
 class TwoServers {
  public:
   const AtLevel level{kLevel};  // which the heartbeats tell
+  const ChosenSettings settings{kSlots};
+  const Layout layout = test_layout(kSlots);
+  const rpc::Value block_data = rpc::Bytes{std::string(settings.block_size, 'q')};
   sim::SimWorld world{1};
   Env& env = world.process("meta").env();
 
@@ -98,9 +102,21 @@ class TwoServers {
     REQUIRE(answer.ok());
     return std::get<rpc::Array>(answer->any());
   }
-};
 
-inline const std::string kContent(512, 'q');
-inline const rpc::Value kData = rpc::Bytes{kContent};
+  /// The tests number blocks as round robin does: the even ones are in the first column. Returns the block that has the
+  /// same place in `layout`.
+  int block_at(int place) const { return static_cast<int>(run_in(layout, static_cast<BlockIndex>(place), 1).first); }
+  /// Returns what block.put must be told of a new file. In the original layout, the start column is enough.
+  rpc::Value new_file() const {
+    if (!settings.is_installed) return 0;
+    return rpc::Struct{{"ring", std::to_string(layout.ring)}, {"start", layout.start},
+                       {"slot_count", layout.slot_count},     {"block_size", layout.block_size},
+                       {"copy_count", layout.copy_count},     {"stripe_blocks", layout.stripe_blocks}};
+  }
+  /// Writes a block of inode 7 through its primary.
+  rpc::Struct put(int place) {
+    return call_struct(static_cast<Slot>(place) % kSlots, "block.put", {7, block_at(place), block_data, new_file()});
+  }
+};
 
 }  // namespace mendfs::dataserver::test

@@ -242,11 +242,9 @@ TEST_CASE("a restored metaserver learns who has joined, who has left and who hol
 }
 
 TEST_CASE("a dataserver that was away during a restore obeys afterwards", "[checkpoints]") {
-  auto cluster = std::make_unique<Cluster>(3);
-  cluster->options().write_min = 1;
-  cluster->start_nodes();
-  REQUIRE(cluster->start_server().ok());
-  REQUIRE(cluster->mount(kSessionA, cluster->addresses()).ok());
+  const auto cluster = mounted_cluster();
+  REQUIRE(cluster);
+  REQUIRE(cluster->settings().write_min < cluster->settings().copy_count);
   const std::string name = create(*cluster);
   cluster->kill_server();
   REQUIRE(cluster->start_server().ok());

@@ -1,6 +1,10 @@
 // A metaserver and fake dataservers in a simulated world, and a client that calls it.
+//
+// The filesystem has the installed settings, unless the test pins others (tests/unit/layouts.h). These tests are slow,
+// so they are not repeated in the original layout.
 #pragma once
 
+#include <catch2/catch.hpp>
 #include <memory>
 #include <optional>
 #include <string>
@@ -9,9 +13,11 @@
 
 #include "env/future.h"
 #include "metaserver/service/meta_server.h"
+#include "protocol/meta/folder.h"
 #include "protocol/meta/meta.h"
 #include "protocol/meta/session.h"
 #include "rpc/client.h"
+#include "tests/unit/layouts.h"
 #include "tests/unit/metaserver/service/checkpoint_disk.h"
 #include "tests/unit/metaserver/service/fake_dataserver.h"
 
@@ -30,7 +36,14 @@ struct Called {
 class Cluster {
  public:
   explicit Cluster(std::size_t slot_count = 3, std::uint64_t seed = 1)
-      : world_(seed), meta_(world_.process("metaserver")), client_(world_.process("client")) {
+      : settings_(wanted_settings(static_cast<std::uint32_t>(slot_count))),
+        world_(seed),
+        meta_(world_.process("metaserver")),
+        client_(world_.process("client")) {
+    options_.is_installed = settings_.is_installed;
+    options_.block_size = settings_.block_size;
+    options_.copy_count = settings_.copy_count;
+    options_.write_min = settings_.write_min;
     for (std::size_t i = 0; i < slot_count; ++i) {
       stores_.push_back(blank_store(static_cast<Slot>(i), static_cast<std::uint32_t>(slot_count)));
       nodes_.emplace_back();
@@ -50,6 +63,7 @@ class Cluster {
     return store;
   }
 
+  const TestSettings& settings() const { return settings_; }
   sim::SimWorld& world() { return world_; }
   sim::SimProcess& meta() { return meta_; }
   MetaServerOptions& options() { return options_; }
@@ -119,6 +133,7 @@ class Cluster {
         world_, rpc::call(client_.env().network, meta_address(), method, std::move(parameters), world_.now() + 20s));
   }
 
+  /// The first mount that succeeds creates the filesystem, and the root folder then gets its settings.
   Called<protocol::OpenSessionRequest> mount(SessionId session, std::vector<std::string> addresses) {
     protocol::OpenSessionRequest request;
     request.level = kLevel;
@@ -126,7 +141,9 @@ class Cluster {
     request.addresses = std::move(addresses);
     request.root_uid = 1000;
     request.client_name = "test";
-    return call(request);
+    Called<protocol::OpenSessionRequest> mounted = call(request);
+    if (mounted.ok() && !std::exchange(has_filesystem_, true) && settings_.is_installed) set_up_root(session);
+    return mounted;
   }
   Called<protocol::MakeRequest> make(SessionId session, std::uint64_t sequence, const std::string& name,
                                      bool open_for_write = false) {
@@ -161,6 +178,34 @@ class Cluster {
   }
 
  private:
+  static TestSettings wanted_settings(std::uint32_t host_count) {
+    const TestSettings original;
+    if (OriginalLayout::is_wanted()) return original;
+    TestSettings settings = installed_test_settings(host_count);
+    if (NoTrash::is_wanted()) settings.trash = original.trash;
+    if (TwoCopies::is_wanted()) settings.copy_count = settings.write_min = original.copy_count;
+    if (ReadAudit::is_wanted()) settings.audit = original.audit;
+    if (SmallBlocks::is_wanted()) settings.block_size = original.block_size;
+    return settings;
+  }
+  /// Sets what MetaServerOptions cannot express, as `mend init` does.
+  void set_up_root(SessionId session) {
+    const std::uint32_t stripe_size = settings_.stripe_blocks * settings_.block_size;
+    const Result<rpc::Value> striped = call_by_hand("ns.set_redundancy", {"/", 0, 0, 0, stripe_size, settings_.audit});
+    INFO((striped.ok() ? "" : striped.error().message));
+    REQUIRE(striped.ok());
+    if (settings_.trash == 0h) return;
+    protocol::folder_op::Set set;
+    set.settings.trash = Duration(settings_.trash).count();
+    protocol::FolderRequest request;
+    request.call.session = session;
+    request.operation = set;
+    request.path = "/";
+    const Called<protocol::FolderRequest> answer = call(request);
+    INFO(answer.meta.message);
+    REQUIRE(answer.ok());
+  }
+
   template <class Request>
   static Task<void> ask(Network* network, Request request, std::shared_ptr<std::optional<Called<Request>>> answer,
                         Time deadline) {
@@ -170,6 +215,8 @@ class Cluster {
     *answer = decode<Request>(raw);
   }
 
+  const TestSettings settings_;
+  bool has_filesystem_ = false;
   sim::SimWorld world_;
   sim::SimProcess& meta_;
   CheckpointDisk meta_disk_{meta_};

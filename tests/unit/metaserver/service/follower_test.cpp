@@ -12,7 +12,7 @@ namespace {
 /// Fake dataservers keep no bytes, so all files here are empty.
 class FollowerFixture {
  public:
-  FollowerFixture() : cluster(mounted_cluster(4)) { REQUIRE(cluster != nullptr); }
+  FollowerFixture() { REQUIRE(cluster != nullptr); }
 
   InodeNumber make(InodeNumber parent, const std::string& name, std::uint32_t mode, bool open_for_write = false) {
     protocol::MakeRequest request;
@@ -76,8 +76,10 @@ class FollowerFixture {
     for (int i = 0; i < 100 && rpc::number(set(path, 0), "following") > 0; ++i) cluster->live(kSessionA, 1s);
     return rpc::number(set(path, 0), "following") == 0;
   }
-  /// No file is migrated from now until change_leader().
+  /// No file is migrated from now until change_leader(). Requires a write minimum of all copies: otherwise the
+  /// stopped dataserver is taken off the holder lists, and migrations go on without it.
   void hold_migrations() {
+    REQUIRE(cluster->settings().write_min == root_copies);
     cluster->kill_node(3);
     cluster->live(kSessionA, 3s);
   }
@@ -88,11 +90,15 @@ class FollowerFixture {
     cluster->live(kSessionA, 30s);
   }
 
-  std::unique_ptr<Cluster> cluster;
+  std::unique_ptr<Cluster> cluster = mounted_cluster(4);
+  const std::uint32_t root_copies = cluster ? cluster->settings().copy_count : 0;
+  const std::uint32_t more_copies = root_copies + 1;
 
  private:
   std::uint64_t sequence_ = 0;
 };
+
+struct AuditedFollowerFixture : private ReadAudit, FollowerFixture {};
 
 }  // namespace
 
@@ -106,11 +112,11 @@ TEST_CASE_METHOD(FollowerFixture, "what is in a folder follows, but for folders 
   for (int i = 0; i < 50; ++i) follow.push_back(file(top, std::to_string(i)));
   const std::vector<InodeNumber> stay{file(own, "f"), own};
   const InodeNumber outside = file(kRootInode, "f");
-  CHECK(rpc::number(set("/top", 3), "following") > 0);
+  CHECK(rpc::number(set("/top", more_copies), "following") > 0);
   REQUIRE(has_followed("/"));
-  for (const InodeNumber inode : follow) CHECK(copies_of(inode) == 3);
+  for (const InodeNumber inode : follow) CHECK(copies_of(inode) == more_copies);
   for (const InodeNumber inode : stay) CHECK(copies_of(inode) == 1);
-  CHECK(copies_of(outside) == 2);
+  CHECK(copies_of(outside) == root_copies);
 }
 
 TEST_CASE_METHOD(FollowerFixture, "a file that is open for writing is named, and follows when it is closed",
@@ -118,17 +124,17 @@ TEST_CASE_METHOD(FollowerFixture, "a file that is open for writing is named, and
   const InodeNumber top = folder(kRootInode, "top");
   const InodeNumber busy = file(top, "busy", true);
   const InodeNumber idle = file(top, "idle");
-  set("/", 3);
+  set("/", more_copies);
   cluster->live(kSessionA, 5s);
-  CHECK(copies_of(busy) == 2);
-  CHECK(copies_of(idle) == 3);
+  CHECK(copies_of(busy) == root_copies);
+  CHECK(copies_of(idle) == more_copies);
   const std::vector<rpc::Struct> waiting = rpc::structs(set("/top", 0), "waiting");
   REQUIRE(waiting.size() == 1);
   CHECK(rpc::text(waiting[0], "path") == "/top/busy");
   CHECK(rpc::text(waiting[0], "reason") == "it is open for writing");
   close(busy);
   REQUIRE(has_followed("/"));
-  CHECK(copies_of(busy) == 3);
+  CHECK(copies_of(busy) == more_copies);
 }
 
 TEST_CASE_METHOD(FollowerFixture, "a move never lowers copies, but setting the folder again does", "[follower]") {
@@ -141,13 +147,14 @@ TEST_CASE_METHOD(FollowerFixture, "a move never lowers copies, but setting the f
   for (const char* name : {"f", "d"}) move(kRootInode, name, one);
   REQUIRE(has_followed("/"));
   CHECK(copies_of(old) == 1);
-  for (const InodeNumber inode : moved) CHECK(copies_of(inode) == 2);
+  for (const InodeNumber inode : moved) CHECK(copies_of(inode) == root_copies);
   set("/one", 1);
   REQUIRE(has_followed("/"));
   CHECK(copies_of(moved[0]) == 1);
 }
 
-TEST_CASE_METHOD(FollowerFixture, "a new leader lowers nothing that was moved in during a lowering", "[follower]") {
+TEST_CASE_METHOD(WithTwoCopies<FollowerFixture>, "a new leader lowers nothing that was moved in during a lowering",
+                 "[follower]") {
   const InodeNumber one = folder(kRootInode, "one");
   const InodeNumber old = file(one, "old");
   const InodeNumber inner = folder(folder(one, "outer"), "inner");
@@ -163,11 +170,11 @@ TEST_CASE_METHOD(FollowerFixture, "a new leader lowers nothing that was moved in
   SECTION("a file, into a subfolder that the lowering has not reached") { move(kRootInode, "f", inner); }
   SECTION("a file, before the folder gets another setting") {
     move(kRootInode, "f", one);
-    REQUIRE(cluster->call_by_hand("ns.set_redundancy", {"/one", 0, 0, 0, 0, false}).ok());
+    REQUIRE(cluster->call_by_hand("ns.set_redundancy", {"/one", 0, 0, 0, 0, !cluster->settings().audit}).ok());
   }
   change_leader();
-  CHECK(copies_of(moved) == 2);
-  CHECK(copies_of(deep) == 2);
+  CHECK(copies_of(moved) == root_copies);
+  CHECK(copies_of(deep) == root_copies);
   CHECK(copies_of(other) == 1);
   const std::vector<rpc::Struct> waiting = rpc::structs(set("/", 0), "waiting");
   REQUIRE_FALSE(waiting.empty());
@@ -178,8 +185,8 @@ TEST_CASE_METHOD(FollowerFixture, "a new leader lowers nothing that was moved in
   CHECK(copies_of(old) == 1);
 }
 
-TEST_CASE_METHOD(FollowerFixture, "a lowering spares what is moved into a subfolder that it has not reached yet",
-                 "[follower]") {
+TEST_CASE_METHOD(WithTwoCopies<FollowerFixture>,
+                 "a lowering spares what is moved into a subfolder that it has not reached yet", "[follower]") {
   const InodeNumber one = folder(kRootInode, "one");
   const InodeNumber inner = folder(folder(one, "outer"), "inner");
   file(one, "first");
@@ -193,11 +200,12 @@ TEST_CASE_METHOD(FollowerFixture, "a lowering spares what is moved into a subfol
   cluster->start_node(3);
   REQUIRE(has_followed("/"));
   CHECK(copies_of(old) == 1);
-  CHECK(copies_of(moved) == 2);
-  CHECK(copies_of(deep) == 2);
+  CHECK(copies_of(moved) == root_copies);
+  CHECK(copies_of(deep) == root_copies);
 }
 
-TEST_CASE_METHOD(FollowerFixture, "a lowering spares a subfolder that has left before its turn", "[follower]") {
+TEST_CASE_METHOD(WithTwoCopies<FollowerFixture>, "a lowering spares a subfolder that has left before its turn",
+                 "[follower]") {
   const InodeNumber one = folder(kRootInode, "one");
   // The walk waits behind these files, since only 64 are migrated at once.
   for (int i = 0; i < 70; ++i) file(one, std::to_string(i));
@@ -216,11 +224,11 @@ TEST_CASE_METHOD(FollowerFixture, "a lowering spares a subfolder that has left b
   REQUIRE_FALSE(spared.empty());
   cluster->start_node(3);
   REQUIRE(has_followed("/"));
-  for (const InodeNumber inode : spared) CHECK(copies_of(inode) == 2);
+  for (const InodeNumber inode : spared) CHECK(copies_of(inode) == root_copies);
 }
 
-TEST_CASE_METHOD(FollowerFixture, "a new leader finishes a lowering into which nothing with more copies was moved",
-                 "[follower]") {
+TEST_CASE_METHOD(WithTwoCopies<FollowerFixture>,
+                 "a new leader finishes a lowering into which nothing with more copies was moved", "[follower]") {
   const InodeNumber one = folder(kRootInode, "one");
   const InodeNumber old = file(one, "old");
   file(folder_with("scratch", 1), "f");
@@ -242,10 +250,10 @@ TEST_CASE_METHOD(FollowerFixture, "repeating a setting lowers no file in a folde
   set("/one", 1);
   move(kRootInode, "tree", one);
   REQUIRE(has_followed("/"));
-  CHECK(copies_of(precious) == 2);
+  CHECK(copies_of(precious) == root_copies);
 }
 
-TEST_CASE_METHOD(FollowerFixture, "a change of the audit lowers no file in a subfolder", "[follower]") {
+TEST_CASE_METHOD(AuditedFollowerFixture, "a change of the audit lowers no file in a subfolder", "[follower]") {
   const auto set_audit_off = [&](const std::string& path) {
     REQUIRE(cluster->call_by_hand("ns.set_redundancy", {path, 0, 0, 0, 0, false}).ok());
     REQUIRE(has_followed("/"));
@@ -255,111 +263,110 @@ TEST_CASE_METHOD(FollowerFixture, "a change of the audit lowers no file in a sub
   const InodeNumber moved = file(kRootInode, "f");
   move(kRootInode, "f", sub);
   set_audit_off("/one");
-  CHECK(copies_of(moved) == 2);
+  CHECK(copies_of(moved) == root_copies);
 }
 
 TEST_CASE_METHOD(FollowerFixture, "a hard link keeps the higher write minimum", "[follower]") {
   const InodeNumber shared = file(folder(kRootInode, "lowered"), "f");
   link(shared, kRootInode, "f");
-  REQUIRE(cluster->call_by_hand("ns.set_redundancy", {"/lowered", 2, 1, 0}).ok());
+  REQUIRE(cluster->call_by_hand("ns.set_redundancy", {"/lowered", root_copies, 1, 0}).ok());
   REQUIRE(has_followed("/"));
   CHECK(rpc::number(set("/f", 0), "write_min") == 2);
 }
 
 TEST_CASE_METHOD(FollowerFixture, "a moved folder gets more copies, and its files lose none", "[follower]") {
   const InodeNumber one = folder_with("one", 1);
-  const InodeNumber three = folder_with("three", 3);
+  const InodeNumber more = folder_with("more", more_copies);
   const InodeNumber tree = folder(one, "tree");
   const InodeNumber deep = file(folder(tree, "sub"), "f");
-  const InodeNumber precious = file(three, "f");
-  move(three, "f", tree);
+  const InodeNumber precious = file(more, "f");
+  move(more, "f", tree);
   move(one, "tree", kRootInode);
-  CHECK(copies_of(tree) == 2);
+  CHECK(copies_of(tree) == root_copies);
   REQUIRE(has_followed("/"));
-  CHECK(copies_of(deep) == 2);
-  CHECK(copies_of(precious) == 3);
+  CHECK(copies_of(deep) == root_copies);
+  CHECK(copies_of(precious) == more_copies);
 }
 
 TEST_CASE_METHOD(FollowerFixture, "only a move that succeeds and leaves its parent changes a folder", "[follower]") {
   const InodeNumber one = folder_with("one", 1);
-  const InodeNumber three = folder_with("three", 3);
-  file(folder(three, "one"), "in the way");
-  protocol::RenameRequest request = renaming(kRootInode, "one", three);
+  const InodeNumber more = folder_with("more", more_copies);
+  file(folder(more, "one"), "in the way");
+  protocol::RenameRequest request = renaming(kRootInode, "one", more);
   CHECK(cluster->call(request).meta.code == ErrorCode::NotEmpty);
   request = renaming(kRootInode, "one", kRootInode);
   request.new_name = "scratch";
   REQUIRE(cluster->call(request).ok());
   CHECK(copies_of(one) == 1);
 
-  request = renaming(three, "one", kRootInode);
+  request = renaming(more, "one", kRootInode);
   request.new_name = "scratch";
   request.exchange = true;
   REQUIRE(cluster->call(request).ok());
-  CHECK(copies_of(one) == 3);
+  CHECK(copies_of(one) == more_copies);
 }
 
-TEST_CASE_METHOD(FollowerFixture, "a new leader finds the moved files that still lack copies", "[follower]") {
-  const InodeNumber three = folder_with("three", 3);
+TEST_CASE_METHOD(WithTwoCopies<FollowerFixture>, "a new leader finds the moved files that still lack copies",
+                 "[follower]") {
+  const InodeNumber more = folder_with("more", more_copies);
   const InodeNumber moved = file(kRootInode, "f");
   const InodeNumber linked = file(kRootInode, "g");
   const InodeNumber unmoved = file(kRootInode, "h");
-  cluster->kill_node(3);
+  hold_migrations();
+  move(kRootInode, "f", more);
+  link(linked, more, "g");
   cluster->live(kSessionA, 3s);
-  move(kRootInode, "f", three);
-  link(linked, three, "g");
-  cluster->live(kSessionA, 3s);
-  REQUIRE(copies_of(moved) == 2);
+  REQUIRE(copies_of(moved) == root_copies);
   cluster->kill_server();
   cluster->start_node(3);
   REQUIRE(cluster->start_server().ok());
   cluster->live(kSessionA, 30s);
-  CHECK(copies_of(moved) == 3);
-  CHECK(copies_of(linked) == 3);
-  CHECK(copies_of(unmoved) == 2);
+  CHECK(copies_of(moved) == more_copies);
+  CHECK(copies_of(linked) == more_copies);
+  CHECK(copies_of(unmoved) == root_copies);
 }
 
 TEST_CASE_METHOD(FollowerFixture, "more files are moved than the leader lists in memory", "[follower]") {
-  const InodeNumber three = folder_with("three", 3);
+  const InodeNumber more = folder_with("more", more_copies);
   cluster->live(kSessionA, 3s);
   std::vector<InodeNumber> moved;
   const std::uint64_t usual = std::exchange(page_size_max, 3);
   // Files that are open for writing cannot be migrated, so they stay on the list.
   for (int i = 0; i < 10; ++i) {
     moved.push_back(file(kRootInode, std::to_string(i), true));
-    CHECK(cluster->call(renaming(kRootInode, std::to_string(i), three)).ok());
+    CHECK(cluster->call(renaming(kRootInode, std::to_string(i), more)).ok());
   }
   cluster->live(kSessionA, 10s);
-  CHECK(rpc::structs(set("/three", 0), "waiting").size() == 3);
+  CHECK(rpc::structs(set("/more", 0), "waiting").size() == 3);
   for (const InodeNumber inode : moved) close(inode);
   cluster->live(kSessionA, 30s);
   page_size_max = usual;
-  for (const InodeNumber inode : moved) CHECK(copies_of(inode) == 3);
+  for (const InodeNumber inode : moved) CHECK(copies_of(inode) == more_copies);
 }
 
 TEST_CASE_METHOD(FollowerFixture, "two folders that want one file otherwise do not pass it to and fro", "[follower]") {
   const InodeNumber one = folder(kRootInode, "one");
   const InodeNumber shared = file(one, "f");
   link(shared, one, "g");
-  link(shared, folder(kRootInode, "three"), "f");
+  link(shared, folder(kRootInode, "more"), "f");
   set("/one", 1);
-  set("/three", 3);
+  set("/more", more_copies);
   REQUIRE(has_followed("/"));
-  CHECK(copies_of(shared) == 3);
+  CHECK(copies_of(shared) == more_copies);
 }
 
-TEST_CASE_METHOD(FollowerFixture, "nothing is moved while a dataserver does not answer, and a new start goes on",
-                 "[follower]") {
+TEST_CASE_METHOD(WithTwoCopies<FollowerFixture>,
+                 "nothing is moved while a dataserver does not answer, and a new start goes on", "[follower]") {
   const InodeNumber moved = file(kRootInode, "f");
-  cluster->kill_node(3);
-  cluster->live(kSessionA, 3s);
-  set("/", 3);
+  hold_migrations();
+  set("/", more_copies);
   cluster->live(kSessionA, 10s);
-  CHECK(copies_of(moved) == 2);
+  CHECK(copies_of(moved) == root_copies);
   cluster->kill_server();
   cluster->start_node(3);
   REQUIRE(cluster->start_server().ok());
   REQUIRE(has_followed("/"));
-  CHECK(copies_of(moved) == 3);
+  CHECK(copies_of(moved) == more_copies);
 }
 
 }  // namespace mendfs::metaserver

@@ -29,6 +29,11 @@ std::unique_ptr<Cluster> cluster_with(std::uint32_t copies, std::uint32_t write_
   return cluster;
 }
 
+std::unique_ptr<Cluster> installed_cluster(std::uint32_t count = 3) {
+  const TestSettings settings = installed_test_settings(count);
+  return cluster_with(settings.copy_count, settings.write_min, count);
+}
+
 /// Started with --join; `complete`: as soon as it holds something.
 std::string start_joining(Cluster& cluster, std::unique_ptr<FakeDataserver>& node, bool complete) {
   auto store = Cluster::blank_store(protocol::kAnySlot, 0);
@@ -76,7 +81,7 @@ TEST_CASE("dataservers hear who holds what only when that survives a power cut",
 }
 
 TEST_CASE("a server that joins is used by new files, and may leave again", "[holders]") {
-  const auto cluster = cluster_with(2, 2);
+  const auto cluster = installed_cluster();
   std::unique_ptr<FakeDataserver> node;
   const std::string address = start_joining(*cluster, node, true);
   const Result<rpc::Value> added = cluster->call_by_hand("ring.add_server", {rpc::Value(address)});
@@ -150,7 +155,7 @@ TEST_CASE("a dead server is there until another one has all that it had", "[hold
 }
 
 TEST_CASE("what cannot be is refused, and nothing changes", "[holders]") {
-  const auto cluster = cluster_with(2, 2, 2);
+  const auto cluster = installed_cluster(2);
   const auto refuses = [&](const std::string& method, std::vector<rpc::Value> parameters) {
     const Result<rpc::Value> answer = cluster->call_by_hand(method, std::move(parameters));
     CAPTURE(method, answer.ok() ? "" : answer.error().message);
@@ -219,7 +224,7 @@ TEST_CASE("a new leader names the dataserver whose space a drain needs, and does
 }
 
 TEST_CASE("a dataserver can be moved after hundreds of others have come and gone", "[holders]") {
-  const auto cluster = cluster_with(2, 2);
+  const auto cluster = installed_cluster();
   std::unique_ptr<FakeDataserver> node;
   for (Slot slot = 3; slot <= kSlotCountMax; ++slot) {
     node.reset();
@@ -236,13 +241,14 @@ TEST_CASE("a dataserver can be moved after hundreds of others have come and gone
 
 TEST_CASE("a folder's redundancy is set and read by hand and as attributes", "[holders]") {
   const auto cluster = cluster_with(2, 2, 4);
-  const Result<rpc::Value> set = cluster->call_by_hand("ns.set_redundancy", {"/", 3, 2, 4096});
+  const std::uint32_t block_size = 2 * cluster->settings().block_size;
+  const Result<rpc::Value> set = cluster->call_by_hand("ns.set_redundancy", {"/", 3, 2, block_size});
   REQUIRE(set.ok());
   CHECK(set->get<rpc::Struct>()->at("survives") ==
         rpc::Value("survives the loss of 2 servers for reading, 1 for writing"));
   const auto made = cluster->make(kSessionA, 1, "f");
   CHECK(made.reply.layout.copy_count == 3);
-  CHECK(made.reply.layout.block_size == 4096);
+  CHECK(made.reply.layout.block_size == block_size);
   const auto attribute = [&](InodeNumber inode, const std::string& name) {
     protocol::GetXattrRequest request;
     request.call.session = kSessionA;

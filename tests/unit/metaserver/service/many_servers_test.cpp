@@ -116,7 +116,8 @@ TEST_CASE_METHOD(Grown, "the other dataservers hear of many truncates in one cal
   }
 }
 
-TEST_CASE_METHOD(Grown, "a deletion is finished while a dataserver of other files is away", "[many_servers]") {
+TEST_CASE_METHOD(WithNoTrash<Grown>, "a deletion is finished while a dataserver of other files is away",
+                 "[many_servers]") {
   kill_last();
   protocol::RemoveRequest request;
   request.call = {.session = kSessionA, .sequence = 1, .answered_below = 0};

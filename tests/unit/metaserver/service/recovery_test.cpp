@@ -5,11 +5,6 @@
 namespace mendfs::metaserver {
 namespace {
 
-/// Small enough that a few hundred changes go through several segments and checkpoints.
-MetaServerOptions small_options() {
-  return {.address = Cluster::meta_address(), .log_segment_size = 16u << 10, .checkpoint_bytes = 8u << 10};
-}
-
 std::size_t segment_count(Cluster& cluster) {
   std::size_t count = 0;
   for (const std::string& name : cluster.meta().disk().file_names())
@@ -20,7 +15,9 @@ std::size_t segment_count(Cluster& cluster) {
 std::unique_ptr<Cluster> small_cluster(std::uint64_t seed) {
   auto cluster = std::make_unique<Cluster>(2, seed);
   cluster->start_nodes();
-  cluster->options() = small_options();
+  // Small enough that a few hundred changes go through several segments and checkpoints.
+  cluster->options().log_segment_size = 16u << 10;
+  cluster->options().checkpoint_bytes = 8u << 10;
   if (!cluster->start_server().ok()) return nullptr;
   if (!cluster->mount(kSessionA, cluster->addresses()).ok()) return nullptr;
   return cluster;

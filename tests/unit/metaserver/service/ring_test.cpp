@@ -125,6 +125,7 @@ TEST_CASE("a whole cluster started in the wrong folder costs nothing", "[ring]")
 }
 
 TEST_CASE("two neighbours wiped: the range is declared lost by itself while another server has its store", "[ring]") {
+  const TwoCopies two_copies;
   const auto cluster = mounted_cluster(4);
   REQUIRE(cluster);
   for (std::size_t i = 1; i <= 2; ++i) {
@@ -244,6 +245,7 @@ TEST_CASE("garbage in every packed method is refused and changes nothing", "[rin
 }
 
 TEST_CASE("an empty filesystem uses nothing, and what is free can be written", "[ring]") {
+  const OriginalLayout original_layout;
   const auto cluster = mounted_cluster(3);
   REQUIRE(cluster);
   cluster->world().run_for(2s);
@@ -266,9 +268,12 @@ TEST_CASE("a disk that dataservers share counts once", "[ring]") {
   cluster->world().run_for(2s);
   protocol::StatFsRequest request;
   request.call.session = kSessionA;
-  // A third of 600 each, and two copies of everything.
-  CHECK(cluster->call(request).reply.free_bytes == 300 * 16 / 17);
-  CHECK(cluster->call(request).reply.total_bytes == 300 * 16 / 17);
+  // A third of 600 each, for all copies of everything. Each block has a digest.
+  const TestSettings& settings = cluster->settings();
+  const std::uint64_t expected =
+      600 / settings.copy_count * settings.block_size / (settings.block_size + sizeof(Digest));
+  CHECK(cluster->call(request).reply.free_bytes == expected);
+  CHECK(cluster->call(request).reply.total_bytes == expected);
 }
 
 }  // namespace mendfs::metaserver

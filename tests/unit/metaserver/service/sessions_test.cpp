@@ -99,6 +99,7 @@ TEST_CASE("a metaserver that stood still fences nobody for it", "[sessions]") {
 }
 
 TEST_CASE("an unlinked file is deleted once its session has let go of it", "[sessions]") {
+  const NoTrash no_trash;
   const auto cluster = mounted_cluster();
   REQUIRE(cluster);
   const InodeNumber inode = cluster->make(kSessionA, 1, "a").reply.inode;
@@ -114,6 +115,7 @@ TEST_CASE("an unlinked file is deleted once its session has let go of it", "[ses
 
 TEST_CASE("an unlinked file is kept for a session that lapsed with it open, until the next one lets go of it",
           "[sessions]") {
+  const NoTrash no_trash;
   const auto cluster = mounted_cluster();
   REQUIRE(cluster);
   REQUIRE(cluster->mount(kSessionB, {}).ok());
@@ -159,6 +161,7 @@ TEST_CASE("an unlinked file is kept for a session that lapsed with it open, unti
 }
 
 TEST_CASE("a session that lapses before its client has heard of it leaves what it was to go on with", "[sessions]") {
+  const NoTrash no_trash;
   const auto cluster = mounted_cluster();
   REQUIRE(cluster);
   const InodeNumber inode = cluster->make(kSessionA, 1, "a").reply.inode;
@@ -176,13 +179,15 @@ TEST_CASE("a session that lapses before its client has heard of it leaves what i
 }
 
 TEST_CASE("files that a lapsed session has not seen are the first to go when the disks fill", "[sessions]") {
+  const NoTrash no_trash;
   const bool restarts = GENERATE(false, true);
   const auto cluster = mounted_cluster();
   REQUIRE(cluster);
+  // `size` counts the bytes of files, before they are copied.
   const auto leave_free = [&](std::uint64_t size) {
-    for (std::size_t i = 0; i < 3; ++i) cluster->node(i).free_bytes = size;
+    for (std::size_t i = 0; i < 3; ++i) cluster->node(i).free_bytes = size * cluster->settings().copy_count / 3;
   };
-  leave_free(300'000);
+  leave_free(450'000);
   REQUIRE(cluster->mount(kSessionB, {}).ok());
   const InodeNumber unseen = cluster->make(kSessionA, 1, "unseen").reply.inode;
   const InodeNumber open = cluster->make(kSessionB, 1, "open").reply.inode;
@@ -201,13 +206,14 @@ TEST_CASE("files that a lapsed session has not seen are the first to go when the
     cluster->kill_server();
     REQUIRE(cluster->start_server().ok());
   }
-  leave_free(200'000);
+  leave_free(300'000);
   live();
   CHECK(has_deletion(cluster->node(0), unseen));
   CHECK_FALSE(has_deletion(cluster->node(0), open));
 }
 
 TEST_CASE("a file that grows after the lapse is not kept in space that is needed", "[sessions]") {
+  const NoTrash no_trash;
   const auto cluster = mounted_cluster();
   REQUIRE(cluster);
   REQUIRE(cluster->mount(kSessionB, {}).ok());
@@ -224,6 +230,10 @@ TEST_CASE("a file that grows after the lapse is not kept in space that is needed
 }
 
 TEST_CASE("a new leader waits for all dataservers before it finds no space for an unlinked file", "[sessions]") {
+  // The leader waits only for dataservers on the holder lists. With the installed write minimum, the stopped dataserver
+  // is taken off the lists within seconds, and the file is given up if the others lack the space.
+  const TwoCopies two_copies;
+  const NoTrash no_trash;
   const auto cluster = mounted_cluster();
   REQUIRE(cluster);
   const InodeNumber inode = cluster->make(kSessionA, 1, "a").reply.inode;
@@ -242,6 +252,7 @@ TEST_CASE("a new leader waits for all dataservers before it finds no space for a
 }
 
 TEST_CASE("an unlinked file is not kept longer than a day, nor in space that is needed", "[sessions]") {
+  const NoTrash no_trash;
   for (const bool is_full : {false, true}) {
     const auto cluster = std::make_unique<Cluster>();
     cluster->options().keep_left_open = 60s;
@@ -271,6 +282,7 @@ TEST_CASE("an unlinked file is not kept longer than a day, nor in space that is 
 }
 
 TEST_CASE("an answer to a question never asked counts for nothing", "[sessions]") {
+  const NoTrash no_trash;
   const auto cluster = mounted_cluster();
   REQUIRE(cluster);
   const InodeNumber inode = cluster->make(kSessionA, 1, "a").reply.inode;
@@ -280,6 +292,7 @@ TEST_CASE("an answer to a question never asked counts for nothing", "[sessions]"
 }
 
 TEST_CASE("an open of a file that the session has let go of is stale", "[sessions]") {
+  const NoTrash no_trash;
   const auto cluster = mounted_cluster();
   REQUIRE(cluster);
   REQUIRE(cluster->mount(kSessionB, {}).ok());
@@ -296,6 +309,8 @@ TEST_CASE("an open of a file that the session has let go of is stale", "[session
 }
 
 TEST_CASE("deletions wait for a dataserver that is down, and reach it when it is back", "[sessions]") {
+  const TwoCopies two_copies;  // so that the stopped dataserver stays on the holder lists
+  const NoTrash no_trash;
   const auto cluster = mounted_cluster();
   REQUIRE(cluster);
   const InodeNumber inode = cluster->make(kSessionA, 1, "a").reply.inode;
@@ -327,6 +342,7 @@ TEST_CASE("the size of a file whose writer died is found from the data, after th
 }
 
 TEST_CASE("sizes are not recovered while a dataserver may still take the dead writer's bytes", "[sessions]") {
+  const TwoCopies two_copies;  // so that the stopped dataserver stays on the holder lists
   const auto cluster = mounted_cluster();
   REQUIRE(cluster);
   REQUIRE(cluster->mount(kSessionB, {}).ok());
@@ -412,6 +428,7 @@ TEST_CASE("a second shrink reaches those that know the first while another datas
 }
 
 TEST_CASE("a shrink of a file that another session writes is answered when every dataserver knows", "[sessions]") {
+  const TwoCopies two_copies;  // so that the stopped dataserver stays on the holder lists
   const auto cluster = mounted_cluster();
   REQUIRE(cluster);
   REQUIRE(cluster->mount(kSessionB, {}).ok());
@@ -426,6 +443,7 @@ TEST_CASE("a shrink of a file that another session writes is answered when every
 }
 
 TEST_CASE("who shrinks a file while a dataserver stays away is told to ask again", "[sessions]") {
+  const TwoCopies two_copies;  // so that the stopped dataserver stays on the holder lists
   const auto cluster = mounted_cluster();
   REQUIRE(cluster);
   REQUIRE(cluster->mount(kSessionB, {}).ok());
