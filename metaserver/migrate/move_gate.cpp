@@ -49,7 +49,6 @@ Task<void> MoveGate::carry_out(Command::Body request, std::optional<Outcome> kno
 
 /// After an error here, either the move fails too, or adapt() tries again.
 Task<void> MoveGate::protect(Arrival arrival) {
-  if (!lowerings_.is_any_migration_pending()) co_return;
   if (arrival.from_name) {
     const Result<protocol::Attributes> found = leading_.names.lookup(arrival.from, *arrival.from_name);
     if (!found.ok()) co_return;

@@ -234,6 +234,7 @@ class Namespace {
   Result<InodeNumber> untold_move(InodeNumber inode);
   /// Folders above `after` that were set anew, and in which not everything has followed yet: EndFollowing ends it.
   Result<std::map<InodeNumber, FollowingRecord>> following(InodeNumber after, std::size_t count_max);
+  Result<std::optional<FollowingRecord>> following_of(InodeNumber folder);
   /// Whether another session has made the file and is still to report its size, or has died before that.
   Result<bool> is_size_owed(InodeNumber inode, const SessionId& asking);
 

@@ -364,6 +364,10 @@ Result<std::map<InodeNumber, FollowingRecord>> Namespace::following(InodeNumber 
   return folders;
 }
 
+Result<std::optional<FollowingRecord>> Namespace::following_of(InodeNumber folder) {
+  return state_.get_record<FollowingRecord>(keys::following(folder));
+}
+
 Result<std::vector<PendingCuts>> Namespace::queued_files(char queue, InodeNumber after, std::size_t count_max) {
   MENDFS_TRY(const std::vector<InodeNumber> inodes, queues_.list(state_, queue, after, count_max));
   std::vector<PendingCuts> files;

@@ -28,9 +28,8 @@ Result<StorageSetting> storage_setting_of(Namespace& names, InodeNumber inode) {
 }
 
 std::optional<FollowingRecord> Lowerings::record_of(InodeNumber folder) {
-  const Result<std::map<InodeNumber, FollowingRecord>> next = leading_.names.following(folder - 1, 1);
-  if (!next.ok() || !next->contains(folder)) return std::nullopt;
-  return next->at(folder);
+  Result<std::optional<FollowingRecord>> record = leading_.names.following_of(folder);
+  return record.ok() ? std::move(*record) : std::nullopt;
 }
 
 /// Returns what a new leader would conclude from the metadata.
@@ -46,7 +45,14 @@ Lowerings::Extent Lowerings::logged_extent(InodeNumber folder) {
 
 Lowerings::Extent Lowerings::extent(InodeNumber folder) {
   const auto known = known_.find(folder);
-  return known == known_.end() ? logged_extent(folder) : known->second.extent;
+  if (known != known_.end()) return known->second.extent;
+  const Extent logged = logged_extent(folder);
+  if (logged != Extent::Files || folder == kRootInode) return logged;
+  // The previous leader may have stopped between the two commands of inherit().
+  const Result<InodeRecord> record = leading_.names.record(folder);
+  const bool is_in_doubt =
+      record.ok() && !known_.contains(record->parent) && logged_extent(record->parent) == Extent::Unknown;
+  return is_in_doubt ? Extent::Unknown : logged;
 }
 
 bool Lowerings::is_exempt(InodeNumber folder, InodeNumber inode) const {
@@ -58,7 +64,7 @@ bool Lowerings::is_exempt(InodeNumber folder, InodeNumber inode) const {
 /// Requires: `changing_` is held.
 Task<Result<Outcome>> Lowerings::log_setting(InodeNumber folder, StorageSetting setting) {
   // After this command the metadata may no longer prove that nothing has arrived.
-  if (logged_extent(folder) == Extent::Files) known_.try_emplace(folder);
+  if (extent(folder) == Extent::Files) known_.try_emplace(folder);
   Command::Body body = SetRedundancy{.directory = folder,
                                      .block_size = setting.block_size,
                                      .copy_count = setting.copy_count,
@@ -103,7 +109,9 @@ Task<Result<Outcome>> Lowerings::inherit(InodeNumber folder, StorageSetting sett
   const Extent reach = extent(from.parent);
   const bool is_asked_for = reach == Extent::Tree || (reach == Extent::Files && present != setting);
   if (!is_asked_for || is_exempt(from.parent, folder)) co_return Outcome{};
-  const Known lowering = known_[from.parent];
+  Known lowering = known_[from.parent];
+  // An administrator may have set the subfolder itself later.
+  if (known_.contains(folder)) lowering.begun = std::max(lowering.begun, known_.at(folder).begun);
   MENDFS_CO_TRY(Outcome outcome, co_await log_lowering(folder, setting, lowering));
   if (known_[from.parent].has_arrivals) MENDFS_CO_TRY_VOID(co_await log_arrival(folder));
   co_return outcome;
@@ -128,17 +136,14 @@ bool Lowerings::would_weaken(InodeNumber folder, InodeNumber inode) {
   return is_weaker(*around, *own) || (record->is_directory() && reach == Extent::Tree);
 }
 
-bool Lowerings::is_any_migration_pending() {
-  const Result<std::map<InodeNumber, FollowingRecord>> first = leading_.names.following(0, 1);
-  return !known_.empty() || !first.ok() || !first->empty();
-}
-
 Task<Result<void>> Lowerings::protect(InodeNumber folder, InodeNumber inode) {
-  if (!is_any_migration_pending()) co_return Result<void>();
+  const Result<InodeRecord> moved = leading_.names.record(inode);
+  const bool is_folder = moved.ok() && moved->is_directory();
   // A lowering goes down one level at a time, and may reach this folder only after hours.
   std::vector<InodeNumber> lowered;
   for (InodeNumber above = folder;;) {
-    if (would_weaken(above, inode)) lowered.push_back(above);
+    // A moved folder gets the copies of its new parent, and would then be lowered with that parent.
+    if (would_weaken(above, inode) || (is_folder && would_weaken(above, folder))) lowered.push_back(above);
     const Result<InodeRecord> record = leading_.names.record(above);
     if (above == kRootInode || !record.ok()) break;
     above = record->parent;

@@ -35,8 +35,6 @@ class Lowerings {
     Unknown,  // a lowering was asked for, but only an earlier leader knew what has arrived since
   };
   Extent extent(InodeNumber folder);
-  /// If this is false, protect() has nothing to do.
-  bool is_any_migration_pending();
   /// Whether the file or subfolder has arrived since the administrator began the lowering, and so stays as it is.
   bool is_exempt(InodeNumber folder, InodeNumber inode) const;
 

@@ -92,6 +92,9 @@ Task<Result<StorageSetting>> RedundancyKeeper::set(InodeNumber folder, Wanted wa
   Task<Result<Outcome>> logging = from ? lowerings_.inherit(folder, next, *from) : lowerings_.set(folder, next);
   const Result<Outcome> outcome = co_await std::move(logging);
   MENDFS_CO_TRY_VOID(refusal_of(outcome));
+  // A lowering that is pending above must not undo what the administrator has set here.
+  if (const Result<InodeRecord> now = leading_.names.record(folder); !from && now.ok() && folder != kRootInode)
+    MENDFS_CO_TRY_VOID(co_await lowerings_.protect(now->parent, folder));
   // An empty folder has nothing to migrate. A pending migration would catch what is created or moved there next.
   if (const Result<InodeRecord> now = leading_.names.record(folder); now.ok() && now->entry_count == 0)
     (void)co_await lowerings_.end(folder, outcome->index);  // If this fails, the Follower ends the migration.

@@ -91,7 +91,7 @@ Result<void> RestorePlan::check_again(const Step& step, InodeNumber into) {
   if (!entry || entry->is_restored) return {};
   MENDFS_TRY(const Subject::Folder* const folder, subject_.folder(step.directory));
   MENDFS_TRY(const std::optional<Target> stand_in, stand_in_for(*folder, {into, false, false}));
-  if (!stand_in || stand_in->is_new) return {};
+  if (!stand_in || stand_in->is_new || stand_in->folder == targets_.at(step.directory).folder) return {};
   MENDFS_TRY(const FolderRecord settings, subject_.names().folder(step.directory));
   return check_may_bring(settings, stand_in->folder);
 }

@@ -1,8 +1,9 @@
 // Finds the dead bytes that compaction does not free, because they are spread too thinly over the segments. Pure.
 #pragma once
 
+#include <algorithm>
 #include <chrono>
-#include <cstdint>
+#include <cmath>
 #include <map>
 
 #include "metaserver/cluster/ring_watch.h"
@@ -14,11 +15,17 @@ class StuckBytes {
   void note(const RingWatch& watch, Time now) {
     for (Slot slot = 0; slot < watch.slot_count(); ++slot) {
       const SlotView& view = watch.view(slot);
-      const std::uint64_t dead = view.reachable && view.last ? view.last->dead_bytes : 0;
-      Seen& seen = seen_[slot];
-      if (dead == 0 || dead < seen.dead) stuck_.erase(slot);
-      if (dead != seen.dead) seen = {dead, now};
-      if (dead > 0 && now >= seen.since + kStuckAfter) stuck_[slot] = static_cast<double>(dead);
+      if (!view.reachable || !view.last) {
+        seen_.erase(slot);
+        stuck_.erase(slot);
+        continue;
+      }
+      const auto dead = static_cast<double>(view.last->dead_bytes);
+      const double noise = static_cast<double>(view.last->total_bytes) * kNoisePart;
+      Seen& seen = seen_.try_emplace(slot, Seen{dead, now}).first->second;
+      if (dead < seen.dead - noise) stuck_.erase(slot);
+      if (std::abs(dead - seen.dead) > noise) seen = {dead, now};
+      if (now >= seen.since + kStuckAfter) stuck_[slot] = std::min(dead, seen.dead);
     }
   }
   /// By dataserver. Bytes that have died since, as in a purge, are not included.
@@ -26,8 +33,10 @@ class StuckBytes {
 
  private:
   static constexpr std::chrono::minutes kStuckAfter{10};
+  /// Smaller changes come from ordinary use. A disk with larger ones may be compacting, so its trash is spared.
+  static constexpr double kNoisePart = 1.0 / 16384;
   struct Seen {
-    std::uint64_t dead = 0;
+    double dead = 0;
     Time since{};
   };
 

@@ -469,6 +469,23 @@ TEST_CASE_METHOD(Lab, "a restore from the trash does not repeat an administrator
   CHECK(done(find_path(*files, "/lab/sub/precious")).layout.copy_count == 2);
 }
 
+TEST_CASE_METHOD(Lab, "a pending lowering does not undo a later raise of a subfolder", "[undo]") {
+  file("/moved", "moved");
+  folder("/lab/sub");
+  file("/lab/sub/precious", "precious");
+  const client::HandleId handle = done(files->open(file("/lab/busy", "busy"), {.write = true})).handle;
+  for (const auto& [path, copies] : {std::pair("/lab", 1), std::pair("/lab/sub", 2)}) {
+    call("ns.set_redundancy", {path, copies, copies, 0});
+    world.run_for(10s);
+  }
+  done(rename_path(*files, "/moved", "/lab/moved"));
+  world.run_for(10s);
+  files->release(handle);
+  world.run_for(40s);
+  CHECK(done(find_path(*files, "/lab/busy")).layout.copy_count == 1);
+  CHECK(done(find_path(*files, "/lab/sub/precious")).layout.copy_count == 2);
+}
+
 TEST_CASE_METHOD(Lab, "a user's restore gives an existing folder no shorter trash and no foreign quota", "[undo]") {
   keep_for(1h);
   for (const char* path : {"/lab/t", "/shared", "/shared/t", "/empty"}) give(folder(path), kAnn);
