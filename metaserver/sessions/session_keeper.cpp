@@ -59,6 +59,12 @@ std::vector<InodeNumber> first_orphans(Namespace& names, std::size_t count_max,
   return found;
 }
 
+bool is_any_unheard(const RingState& ring, const RingWatch& watch) {
+  for (Slot slot = 0; slot < ring.slots.size(); ++slot)
+    if (!ring.cluster.addresses[slot].empty() && !ring.leaving.contains(slot) && !watch.view(slot).last) return true;
+  return false;
+}
+
 }  // namespace
 
 Result<void> SessionKeeper::load() {
@@ -265,7 +271,10 @@ Task<void> SessionKeeper::fit_left_open() {
   for (const InodeNumber inode : inodes) left_open_.set_size(inode, size_of(inode));
   const Result<std::optional<Space>> space = space_.measure();
   if (!space.ok() || !*space) co_return;
-  if ((*space)->is_partial && leading_.loop.now() < started_at_ + kSpaceAwaitedFor) co_return;
+  // A host that reboots has left its replica sets within seconds, but its free space comes back with it.
+  const Result<SharedRing> ring = leading_.map.state();
+  if (!ring.ok()) co_return;
+  if (leading_.loop.now() < started_at_ + kSpaceAwaitedFor && is_any_unheard(**ring, *leading_.map.watch())) co_return;
   if (left_open_.fit_into((*space)->free))
     leading_.env.log.warn("deleted files that a lapsed session may have open are given up: space is short");
 }

@@ -230,17 +230,14 @@ TEST_CASE("a file that grows after the lapse is not kept in space that is needed
 }
 
 TEST_CASE("a new leader waits for all dataservers before it finds no space for an unlinked file", "[sessions]") {
-  // The leader waits only for dataservers on the holder lists. With the installed write minimum, the stopped dataserver
-  // is taken off the lists within seconds, and the file is given up if the others lack the space.
-  const TwoCopies two_copies;
   const NoTrash no_trash;
-  const auto cluster = mounted_cluster();
+  const auto cluster = mounted_cluster(4);
   REQUIRE(cluster);
   const InodeNumber inode = cluster->make(kSessionA, 1, "a").reply.inode;
   REQUIRE(cluster->call(settle(kSessionA, 2, inode, 500)).ok());
   REQUIRE(cluster->call(remove_request(kSessionA, 3, "a")).ok());
+  for (std::size_t i = 0; i < 4; ++i) cluster->node(i).free_bytes = i == 0 ? 100 : 600;
   cluster->world().run_for(20s);
-  cluster->node(0).free_bytes = 100;
   cluster->kill_server();
   cluster->kill_node(2);
   REQUIRE(cluster->start_server().ok());
