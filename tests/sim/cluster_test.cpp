@@ -256,12 +256,6 @@ TEST_CASE("smaller files fill the disks when few have room for a large one") {
   CHECK(simulate_original(117858245003555).failure == "");
 }
 
-TEST_CASE("fsync reports that a power cut has taken a truncate to the same size") {
-  const Outcome outcome = simulate_original(304787135000547);
-  CHECK(outcome.failure == "");
-  CHECK(outcome.excused.contains("fsync says EIO after the metaserver lost power"));
-}
-
 TEST_CASE("a filesystem is made although its first leaders end before their reservations") {
   const Outcome outcome = simulate_original(304787135003083);
   CHECK(outcome.failure == "");
@@ -283,7 +277,7 @@ TEST_CASE("a disk burns at rest only when the partitions of a restore are over")
 // Each of these once met a rare case that it no longer meets, since changes of the programs have moved its events.
 TEST_CASE("seeds that once failed pass") {
   const auto seed = GENERATE(as<std::uint64_t>{}, 622484185000125, 622484185002000, 864282787003553, 105331279000275,
-                             117858245005660, 365679605009460);
+                             117858245005660, 365679605009460, 304787135000547);
   CAPTURE(seed);
   CHECK(simulate_original(seed).failure == "");
 }
