@@ -211,7 +211,11 @@ Task<Result<bool>> Follower::follow(InodeNumber folder, FollowingRecord record) 
   }
   if (const auto& files = folders_[folder].files; !files.empty())
     co_return Error{ErrorCode::Busy, "a file cannot be migrated: " + files.begin()->second.reason};
-  if (folders_[folder].awaits_administrator) co_return Error{ErrorCode::Busy, kAwaitsAdministrator};
+  if (folders_[folder].awaits_administrator) {
+    // Nobody can set a deleted folder, and it has nothing left to lower.
+    const Result<InodeRecord> now = leading_.names.record(folder);
+    if (now.ok() && now->entry_count > 0) co_return Error{ErrorCode::Busy, kAwaitsAdministrator};
+  }
   folders_.erase(folder);
   MENDFS_CO_TRY_VOID(co_await lowerings_.end(folder, since));
   co_return true;

@@ -198,10 +198,12 @@ Task<void> Operator::until_followed() {
         if (rpc::text(waiting, "reason").find("repeat `mend set`") == std::string::npos) continue;
         std::vector<rpc::Value> parameters{rpc::text(waiting, "path"), 0, 0, 0};
         std::vector<rpc::Value> about_folder = parameters;
-        const Result<rpc::Value> setting = co_await ask("ns.set_redundancy", std::move(about_folder));
+        // Users may rename or delete the folder at any time, so each call is made only once per round.
+        const Result<rpc::Value> setting =
+            co_await metaservers_.call("ns.set_redundancy", std::move(about_folder), 10s);
         if (!setting.ok()) continue;
         parameters[1] = rpc::number(*setting->get<rpc::Struct>(), "copies");
-        (void)co_await ask("ns.set_redundancy", std::move(parameters));
+        (void)co_await metaservers_.call("ns.set_redundancy", std::move(parameters), 10s);
       }
     }
     co_await sleep_for(env_.loop, 1s);

@@ -153,6 +153,20 @@ TEST_CASE_METHOD(FollowerFixture, "a move never lowers copies, but setting the f
   CHECK(copies_of(moved[0]) == 1);
 }
 
+TEST_CASE_METHOD(WithTwoCopies<FollowerFixture>, "a lowering waits for no administrator once its folder is empty",
+                 "[follower]") {
+  const InodeNumber one = folder(kRootInode, "one");
+  file(one, "old");
+  file(kRootInode, "f");
+  hold_migrations();
+  set("/one", 1);
+  move(kRootInode, "f", one);
+  change_leader();
+  REQUIRE(rpc::number(set("/", 0), "following") == 1);
+  for (const char* name : {"old", "f"}) move(one, name, kRootInode);
+  CHECK(has_followed("/"));
+}
+
 TEST_CASE_METHOD(WithTwoCopies<FollowerFixture>, "a new leader lowers nothing that was moved in during a lowering",
                  "[follower]") {
   const InodeNumber one = folder(kRootInode, "one");
