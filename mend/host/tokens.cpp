@@ -180,7 +180,7 @@ Task<Result<Address>> find_token_server(Servers* servers, const ClusterView* vie
     if (server.report && server.report->server.host() == as_one_line(host_name())) co_return server.address;
   co_return Error(ErrorCode::Refused,
                   fmt::format("a token needs a dataserver on the host that makes it, and none answers here: type this "
-                              "on one of {}",
+                              "on one of the hosts ({})",
                               fmt::join(view->hosts(), ", ")));
 }
 

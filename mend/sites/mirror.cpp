@@ -116,7 +116,7 @@ Task<Outcome> run_mirror(Choice* choice, Servers* servers, MirrorOptions options
   if (!reports.ok() && pipe.has_ended() && !wire.has_foreign_beginning())
     co_return complain(
         {ErrorCode::Unavailable, "the connection to mend on " + options.other.host +
-                                     " has failed or ended. The same command goes on where this one was"});
+                                     " has failed or ended. Repeat the command to continue the transfer"});
   if (!reports.ok()) co_return refuse(reports.error());
   other.wait();
   const Transfer transfer{std::move(*reports), wire.byte_count(), site.time_open()};
