@@ -251,6 +251,11 @@ Task<Result<void>> RoutineDrill::write_files() {
   if (!go_on) co_return Result<void>();
   MENDFS_CO_TRY(const protocol::StatFsReply space, co_await filesystem_->statfs());
   const std::uint64_t fitting = std::max(space.free_bytes / 2, free_before_outage_ / 5);
+  // A file of this simulation is smaller than a stripe, so its whole size goes to one placement group. On a real disk,
+  // a stripe is a tiny part of the free space.
+  constexpr std::uint64_t kFilesMin = 16;
+  constexpr std::uint64_t kBlock = 4096;
+  file_size_ = std::min(file_size_, std::max(fitting / kFilesMin / kBlock * kBlock, kBlock));
   for (std::uint64_t written = 0; written + file_size_ <= fitting; written += file_size_) {
     const auto uid = static_cast<std::uint32_t>(kAdministrator + written / file_size_ % kUserCount);
     const Result<void> made = co_await make_owned(fmt::format("{}/at-{}", kLabFolder, written), S_IFREG | 0666, uid);
