@@ -19,7 +19,9 @@ bool is_being_relieved(Slot slot, const RingState& ring, const RingWatch& watch)
   };
   const auto is_moving_away = [&](const auto& known) {
     const HolderList& list = known.second;
-    return list.holders.size() > list.copy_count && list.has(slot) &&
+    // A replica set also has an extra member while it waits for an offline host, which frees nothing.
+    const auto is_online = [&](const Holder& holder) { return watch.view(holder.slot).reachable; };
+    return list.holders.size() > list.copy_count && list.has(slot) && std::ranges::all_of(list.holders, is_online) &&
            !is_full(std::ranges::max(list.holders, {}, &Holder::since).slot);
   };
   return watch.view(slot).reachable && is_full(slot) && std::ranges::any_of(ring.lists->lists(), is_moving_away);

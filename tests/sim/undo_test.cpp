@@ -218,6 +218,23 @@ TEST_CASE("a write outwaits a purge of more than five minutes", "[undo]") {
   CHECK(written->ok());
 }
 
+TEST_CASE("a write does not wait for a move that cannot end while a host is offline", "[undo]") {
+  Lab lab({{0, 256 << 20}, {1, 256 << 20}, {1, 256 << 20}});
+  lab.file("/lab/f", std::string(100 << 10, 'x'));
+  lab.cluster.data(0).kill();
+  lab.world.run_for(11min);
+  SimDisk& disk = lab.cluster.data(1).disk();
+  disk.set_capacity(disk.capacity() - disk.space()->free_bytes);
+  lab.world.run_for(5s);
+  const HolderTable lists = lab.cluster.lists();
+  // The offline replica stays, because the second copy on the other host does not replace it.
+  REQUIRE(std::ranges::any_of(lists.lists(), [](const auto& known) { return known.second.holders.size() == 3; }));
+  for (const Range range : lists.ranges_of(1)) {
+    const rpc::Value status = lab.call("space.status", {std::int64_t{static_cast<std::uint32_t>(range)}});
+    CHECK(status.get<rpc::Struct>()->at("is_being_freed") == rpc::Value(false));
+  }
+}
+
 TEST_CASE_METHOD(SmallLab, "a migration purges the trash only once it can begin", "[undo]") {
   const InodeNumber large = file("/lab/large", std::string(300 << 10, 'x'));
   for (int i = 0; i < 8; ++i) {
