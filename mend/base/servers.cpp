@@ -161,7 +161,7 @@ Task<Result<rpc::Value>> Servers::call_metaserver(std::string method, std::vecto
   if (election.winner && answer.reason() == Reason::NoKey)
     co_return Error{ErrorCode::NotPermitted,
                     fmt::format("the metaserver at {} leads, and this user lacks the cluster key to ask it from here: "
-                                "ask on its host, or as root or a member of the group mendfs",
+                                "repeat the command as root or as a member of the group mendfs",
                                 to_string(*election.winner))};
   for (std::size_t i = 1; i < able.size() && answer.code() == ErrorCode::Unavailable; ++i) {
     Result<rpc::Value> next = co_await call(able[i], method, parameters, timeout);

@@ -79,9 +79,11 @@ CopyCounts count_copies(const CheckedFile& checked) {
 
 std::string describe(const CheckedFile& checked, bool with_blocks) {
   const LocatedFile& file = checked.file;
+  const auto blocks = count_copies(checked).blocks;
+  const std::uint32_t copies = file.layout.copy_count;
   std::string lines =
-      fmt::format("{}: {} bytes, inode {}, {} blocks of {} bytes, {} copies of each\n", file.path, file.size,
-                  file.inode, count_copies(checked).blocks, file.layout.block_size, file.layout.copy_count);
+      fmt::format("{}: {} bytes, inode {}, {} block{} of {} bytes, {} {} of each\n", file.path, file.size, file.inode,
+                  blocks, blocks == 1 ? "" : "s", file.layout.block_size, copies, copies == 1 ? "copy" : "copies");
   if (file.layout.stripe_blocks > 1) lines += fmt::format("in stripes of {} blocks\n", file.layout.stripe_blocks);
   if (!file.below.empty())
     lines += fmt::format("{} blocks are shared with clones, versions or snapshots; {} below its own\n",
