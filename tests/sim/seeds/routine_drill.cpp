@@ -55,6 +55,20 @@ bool has_one_copy_on_equal_hosts(Cluster& cluster) {
   return room.size() == cluster.redundancy().copy_count && std::ranges::all_of(room, is_as_first);
 }
 
+/// Whether a disk has used its reserve for writes, or will have once a restart has written its few kilobytes of
+/// records. specification/undo.md: "Files are purged early only for a reserve of about a minute of writes on each
+/// disk".
+bool is_any_disk_at_reserve(Cluster& cluster) {
+  constexpr std::uint64_t kRecordsOfRestart = 8 << 10;
+  for (Slot slot = 0; slot < cluster.slot_count(); ++slot) {
+    const Result<DiskSpace> space = cluster.data(slot).disk().space();
+    if (!space.ok()) continue;
+    const std::uint64_t reserve = std::max(space->total_bytes / 50, cluster.largest_write());
+    if (space->free_bytes < 2 * cluster.seat(slot).reserve_size() + reserve + kRecordsOfRestart) return true;
+  }
+  return false;
+}
+
 /// A full disk does not count: the free space that `df` shows must allow for that disk.
 bool says_that_writes_stop(const answers::Finding& finding) {
   return finding.level == "bad" && finding.advice.find("ENOSPC") == std::string::npos;
@@ -203,6 +217,9 @@ Task<Result<void>> RoutineDrill::take_inventory(Inventory* inventory) {
 std::string RoutineDrill::reboot(const std::vector<std::size_t>& hosts, Duration downtime) {
   Inventory before;
   if (std::string wrong = finish("listing all files", take_inventory(&before)); !wrong.empty()) return wrong;
+  // Such a disk has the trash purged with or without a reboot.
+  if (is_any_disk_at_reserve(cluster_))
+    std::erase_if(before, [](const auto& file) { return file.first.ends_with(" in the trash"); });
   for (const std::size_t host : hosts) {
     cut_power(host);
     world_.run_for(downtime);
