@@ -141,6 +141,7 @@ class Run {
     while (!world_.run_until(is_made, 60s) && shape_.is_full && full_percent_ > kRoomStep &&
            journal_.excuse(has_full_disk(), "users wait for a full dataserver")) {
       full_percent_ -= kRoomStep;
+      begin_settling();
       perform("making more room to begin", &Run::make_room);
     }
     if (!is_made()) journal_.fail("the users cannot make their first files: " + describe());
