@@ -131,7 +131,7 @@ SystemCall parse_system_call(std::string_view text) {
   long number = -1;
   (void)std::from_chars(text.data(), text.data() + text.size(), number);
   if (number == SYS_open_by_handle_at) return SystemCall::OpenByHandle;
-    // Newer processors have only the newer calls.
+  // Newer processors have only the newer calls.
 #ifdef SYS_rename
   if (number == SYS_rename) return SystemCall::Rename;
 #endif

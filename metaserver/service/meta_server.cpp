@@ -100,8 +100,7 @@ Task<Result<void>> MetaServer::Parts::open() {
                                .log_segment_size = options.log_segment_size,
                                .checkpoint_bytes = options.checkpoint_bytes};
   member = std::make_unique<Member>(env, std::move(member_options));
-  group_methods = std::make_unique<GroupMethods>(
-      env, *member, [this] { return is_serving(); }, options.refer);
+  group_methods = std::make_unique<GroupMethods>(env, *member, [this] { return is_serving(); }, options.refer);
   group_methods->add_to(methods_of_all);
   recovery = std::make_unique<GroupRecovery>(env, *member, options.on_restore);
   recovery->add_to(methods_of_all);
