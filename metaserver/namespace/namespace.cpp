@@ -56,6 +56,24 @@ bool changes_servers(const State& state) {
   return false;
 }
 
+/// Returns the replica sets as they are after the command, or null if they have to be read again. That read grows with
+/// the number of stripe sets that have ever existed, and stops the metaserver meanwhile.
+std::shared_ptr<const HolderTable> with_changed_lists(const State& state, const HolderTable& before) {
+  const auto lists = std::make_shared<HolderTable>(before);
+  const std::string ring_prefix = keys::ring(0).substr(0, keys::ring(0).size() - sizeof(std::uint64_t));
+  for (const auto& [key, value] : state.command_changes()) {
+    if (key.starts_with(ring_prefix)) {
+      // A stripe set of the original layout has replica sets that are not stored.
+      const Result<RingRecord> ring = unpack<RingRecord>(value.value_or(""));
+      if (!ring.ok() || !ring->servers.empty()) return nullptr;
+    } else if (key.starts_with(keys::kHoldersTag)) {
+      Result<HolderList> list = unpack<HolderList>(value.value_or(""));
+      if (!list.ok() || !lists->update(std::move(*list))) return nullptr;
+    }
+  }
+  return lists;
+}
+
 void add_changed_trash(const State& state, std::vector<std::uint64_t>& ids) {
   const State::Changes& changes = state.command_changes();
   for (auto at = changes.lower_bound(keys::trash(0)); at != changes.end() && at->first[0] == keys::kTrashTag; ++at)
@@ -144,7 +162,7 @@ Result<Outcome> Namespace::apply_once(std::uint64_t index, const Command& comman
   Outcome outcome;
   if (body.ok()) {
     if (changes_servers(state_)) {
-      lists_.reset();
+      if (lists_) lists_ = with_changed_lists(state_, *lists_);
       leaving_.reset();
     }
     if (const auto watcher = trash_watcher_.lock()) add_changed_trash(state_, *watcher);

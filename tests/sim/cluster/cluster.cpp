@@ -146,7 +146,8 @@ metaserver::MetaServerOptions Cluster::meta_options(std::size_t member) const {
   options.place = meta_[member]->name();
   if (meta_.size() > 1)
     for (const Address& founder : meta_addresses()) options.founders.push_back(to_string(founder));
-  options.log_segment_size = 64 << 10;
+  // A restore logs all replica sets in one entry, and an installed cluster on full disks makes thousands of them.
+  options.log_segment_size = is_installed_ ? 256 << 10 : 64 << 10;
   options.checkpoint_bytes = 16 << 10;
   if (!is_installed_) {
     options.copy_count = redundancy_.copy_count;

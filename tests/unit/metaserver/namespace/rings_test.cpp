@@ -72,6 +72,17 @@ TEST_CASE_METHOD(RingsFixture, "lists change with a number above all terms, if t
   CHECK(list(1).slots() == slots({2, 1}));
 }
 
+TEST_CASE_METHOD(RingsFixture, "the lists in memory are those of the store after each change", "[namespace]") {
+  const auto packed = [&] { return pack(names->lists()->get()->all()); };
+  for (const std::vector<Slot>& holders : {slots({2}), slots({2, 1}), slots({1})}) {
+    (void)packed();
+    REQUIRE(set_holders(1, holders) == ErrorCode::Ok);
+    const std::string in_memory = packed();
+    reopen();
+    CHECK(packed() == in_memory);
+  }
+}
+
 TEST_CASE_METHOD(RingsFixture, "a list keeps one of its holders, and names servers that there are", "[namespace]") {
   CHECK(set_holders(1, {}) == ErrorCode::InvalidArgument);
   CHECK(set_holders(1, {3, 4}) == ErrorCode::InvalidArgument);
