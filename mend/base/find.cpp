@@ -44,7 +44,10 @@ Result<Found> find_metaservers(const Clues& clues, const AskMount& ask_mount) {
 
 Result<std::optional<std::string>> metaservers_of_mount(const std::string& path) {
   std::array<char, 4096> value{};
-  const ssize_t size = ::getxattr(path.c_str(), protocol::kMetaserverXattr, value.data(), value.size());
+  // A path triggers an automount only if it ends with a slash, or goes on below the mount point.
+  ssize_t size = ::getxattr((path + "/").c_str(), protocol::kMetaserverXattr, value.data(), value.size());
+  if (size < 0 && errno == ENOTDIR)
+    size = ::getxattr(path.c_str(), protocol::kMetaserverXattr, value.data(), value.size());
   if (size >= 0) return std::optional<std::string>(std::string(value.data(), static_cast<std::size_t>(size)));
   if (errno == ENODATA || errno == EOPNOTSUPP) return std::optional<std::string>();
   return error_from_errno(errno, "cannot ask the mount of " + path);
