@@ -254,6 +254,10 @@ Task<Result<bool>> RoutineDrill::do_writes_go_on() {
   if (cluster_.member_count() == 1 && !cluster_.meta().alive()) co_return false;
   std::vector<rpc::Value> nothing;
   const Result<rpc::Value> answer = co_await metaservers_.call("ring.health", std::move(nothing), 10s);
+  // No new leader serves while most dataservers are offline. `mend join` warns of a host that has so many.
+  std::size_t offline_count = 0;
+  for (Slot slot = 0; slot < cluster_.slot_count(); ++slot) offline_count += cluster_.data(slot).alive() ? 0U : 1U;
+  if (!answer.ok() && 2 * offline_count > cluster_.slot_count()) co_return false;
   MENDFS_CO_TRY(const answers::ClusterStatus status, rpc::from_answer<answers::ClusterStatus>(answer));
   if (!status.verdict) co_return Error(ErrorCode::Corruption, "ring.health has no verdict");
   co_return std::ranges::none_of(status.verdict->findings, says_that_writes_stop);
