@@ -41,7 +41,8 @@ constexpr std::size_t kInodesSearchedAtOnce = 256;
 
 constexpr const char* kAwaitsAdministrator =
     "the leader changed while the folder's copies were being lowered, and cannot tell which files were moved in "
-    "meanwhile. To lower all files in the folder, repeat `mend set` with its present values";
+    "meanwhile. To lower all files in the folder, and all subfolders that have its former settings, repeat `mend set` "
+    "with its present values";
 
 /// Returns the highest number of copies of any folder, or 0 if no file has fewer copies than that.
 Result<std::uint32_t> copies_worth_a_search(Namespace& names) {
@@ -91,10 +92,24 @@ Task<void> Follower::begin() {
   job_.wake();
 }
 
+/// This must precede the end of any migration, which would end the doubt about its subfolders.
+Task<Result<void>> Follower::log_doubts() {
+  for (InodeNumber after = 0;;) {
+    MENDFS_CO_TRY(const Folders folders, leading_.names.following(after, page_size(kFoldersAtOnce)));
+    if (folders.empty()) break;
+    for (const auto& folder : folders) MENDFS_CO_TRY_VOID(co_await lowerings_.log_doubt(folder.first));
+    after = folders.rbegin()->first;
+    co_await turn_for_long(leading_.loop);
+  }
+  are_doubts_logged_ = true;
+  co_return Result<void>();
+}
+
 /// Goes once through all folders. If some have followed, those in them may have to follow now.
 Task<Result<Progress>> Follower::step() {
   Progress progress;
   if (!has_begun_) co_return progress;
+  if (!are_doubts_logged_) MENDFS_CO_TRY_VOID(co_await log_doubts());
   for (InodeNumber after = 0;;) {
     MENDFS_CO_TRY(const Folders folders, leading_.names.following(after, page_size(kFoldersAtOnce)));
     if (folders.empty()) break;

@@ -71,6 +71,7 @@ class Follower {
 
   Task<Result<Progress>> step();
   Task<void> begin();
+  Task<Result<void>> log_doubts();
   /// Answers whether there may be more to do, or why the folder has to wait.
   Task<Result<bool>> follow(InodeNumber folder, FollowingRecord record);
   /// Answers false if so much has changed meanwhile that it may have missed a renamed file.
@@ -111,6 +112,7 @@ class Follower {
   std::optional<InodeNumber> searched_up_to_;  // set while the search for moved files is under way
   bool is_search_due_ = true;                  // some moved files may be missing from `folders_`
   bool has_begun_ = false;
+  bool are_doubts_logged_ = false;
   Places turns_;  // one folder at a time reads a page of its names, or begins with a file
   Signal moved_;
   // These come last, since their coroutines use all of the above.

@@ -92,6 +92,16 @@ Task<Result<void>> Lowerings::log_arrival(InodeNumber folder) {
   co_return refusal_of(outcome);
 }
 
+Task<Result<void>> Lowerings::log_doubt(InodeNumber folder) {
+  const auto is_doubt_unlogged = [this, folder] {
+    return logged_extent(folder) == Extent::Files && extent(folder) == Extent::Unknown;
+  };
+  if (!is_doubt_unlogged()) co_return Result<void>();
+  const Mutex::Lock lock = co_await changing_.lock();
+  if (!is_doubt_unlogged()) co_return Result<void>();
+  co_return co_await log_arrival(folder);
+}
+
 Task<Result<Outcome>> Lowerings::set(InodeNumber folder, StorageSetting setting) {
   const Mutex::Lock lock = co_await changing_.lock();
   MENDFS_CO_TRY(const StorageSetting present, storage_setting_of(leading_.names, folder));
@@ -136,17 +146,28 @@ bool Lowerings::would_weaken(InodeNumber folder, InodeNumber inode) {
   return is_weaker(*around, *own) || (record->is_directory() && reach == Extent::Tree);
 }
 
+/// Returns the folder and its ancestors, the root last.
+std::vector<InodeNumber> Lowerings::folders_from(InodeNumber folder) {
+  std::vector<InodeNumber> folders{folder};
+  while (folders.back() != kRootInode) {
+    const Result<InodeRecord> record = leading_.names.record(folders.back());
+    if (!record.ok()) break;
+    folders.push_back(record->parent);
+  }
+  return folders;
+}
+
 Task<Result<void>> Lowerings::protect(InodeNumber folder, InodeNumber inode) {
+  // Arrivals in a folder that is in doubt are not noted below, so the doubt must last.
+  const std::vector<InodeNumber> ancestors = folders_from(folder);
+  for (const InodeNumber above : ancestors) MENDFS_CO_TRY_VOID(co_await log_doubt(above));
   const Result<InodeRecord> moved = leading_.names.record(inode);
   const bool is_folder = moved.ok() && moved->is_directory();
   // A lowering goes down one level at a time, and may reach this folder only after hours.
   std::vector<InodeNumber> lowered;
-  for (InodeNumber above = folder;;) {
+  for (const InodeNumber above : folders_from(folder)) {
     // A moved folder gets the copies of its new parent, and would then be lowered with that parent.
     if (would_weaken(above, inode) || (is_folder && would_weaken(above, folder))) lowered.push_back(above);
-    const Result<InodeRecord> record = leading_.names.record(above);
-    if (above == kRootInode || !record.ok()) break;
-    above = record->parent;
   }
   if (lowered.empty()) co_return Result<void>();
   arrived_at_[inode] = ++clock_;

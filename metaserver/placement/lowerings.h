@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <vector>
 
 #include "env/mutex.h"
 #include "env/task.h"
@@ -53,6 +54,9 @@ class Lowerings {
   /// Exempts a file or folder that gets a name in `folder` from the lowerings there and above. Call it before the name
   /// is logged.
   Task<Result<void>> protect(InodeNumber folder, InodeNumber inode);
+  /// A subfolder's extent can be Unknown only because its parent's is. This makes that permanent. Otherwise the doubt
+  /// would end with the parent's migration, or when the subfolder is moved.
+  Task<Result<void>> log_doubt(InodeNumber folder);
   /// Ends the migration of the folder. `since` is that of its FollowingRecord.
   Task<Result<void>> end(InodeNumber folder, std::uint64_t since);
 
@@ -66,6 +70,7 @@ class Lowerings {
 
   std::optional<FollowingRecord> record_of(InodeNumber folder);
   Extent logged_extent(InodeNumber folder);
+  std::vector<InodeNumber> folders_from(InodeNumber folder);
   bool would_weaken(InodeNumber folder, InodeNumber inode);
   Task<Result<Outcome>> log_setting(InodeNumber folder, StorageSetting setting);
   Task<Result<Outcome>> log_lowering(InodeNumber folder, StorageSetting setting, Known lowering);

@@ -199,6 +199,31 @@ TEST_CASE_METHOD(WithTwoCopies<FollowerFixture>, "a new leader lowers nothing th
   CHECK(copies_of(old) == 1);
 }
 
+TEST_CASE_METHOD(FollowerFixture, "the doubt about a subfolder's lowering outlasts the subfolder's move",
+                 "[follower]") {
+  const auto restart = [this] {
+    cluster->kill_server();
+    REQUIRE(cluster->start_server().ok());
+    cluster->live(kSessionA, 30s);
+  };
+  const InodeNumber one = folder(kRootInode, "one");
+  const InodeNumber sub = folder(one, "sub");
+  const InodeNumber scratch = folder_with("scratch", 1);
+  // Files that are open for writing keep both lowerings pending.
+  for (const InodeNumber parent : {one, sub}) file(parent, "open", true);
+  file(kRootInode, "first");
+  const InodeNumber precious = file(kRootInode, "precious");
+  set("/one", 1);
+  cluster->live(kSessionA, 30s);
+  REQUIRE(copies_of(sub) == 1);
+  move(kRootInode, "first", one);
+  restart();
+  move(kRootInode, "precious", sub);
+  move(one, "sub", scratch);
+  restart();
+  CHECK(copies_of(precious) == root_copies);
+}
+
 TEST_CASE_METHOD(WithTwoCopies<FollowerFixture>,
                  "a lowering spares what is moved into a subfolder that it has not reached yet", "[follower]") {
   const InodeNumber one = folder(kRootInode, "one");
