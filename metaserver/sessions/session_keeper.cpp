@@ -59,9 +59,12 @@ std::vector<InodeNumber> first_orphans(Namespace& names, std::size_t count_max,
   return found;
 }
 
-bool is_any_unheard(const RingState& ring, const RingWatch& watch) {
-  for (Slot slot = 0; slot < ring.slots.size(); ++slot)
-    if (!ring.cluster.addresses[slot].empty() && !ring.leaving.contains(slot) && !watch.view(slot).last) return true;
+/// Whether a dataserver has been silent for so short a time that its host may only be rebooting.
+bool is_any_awaited(const RingState& ring, const RingWatch& watch, Time now) {
+  for (Slot slot = 0; slot < ring.slots.size(); ++slot) {
+    const bool stays = !ring.cluster.addresses[slot].empty() && !ring.leaving.contains(slot);
+    if (stays && !watch.view(slot).reachable && now < watch.view(slot).since + kSpaceAwaitedFor) return true;
+  }
   return false;
 }
 
@@ -273,8 +276,7 @@ Task<void> SessionKeeper::fit_left_open() {
   if (!space.ok() || !*space) co_return;
   // A host that reboots has left its replica sets within seconds, but its free space comes back with it.
   const Result<SharedRing> ring = leading_.map.state();
-  if (!ring.ok()) co_return;
-  if (leading_.loop.now() < started_at_ + kSpaceAwaitedFor && is_any_unheard(**ring, *leading_.map.watch())) co_return;
+  if (!ring.ok() || is_any_awaited(**ring, *leading_.map.watch(), leading_.loop.now())) co_return;
   if (left_open_.fit_into((*space)->free))
     leading_.env.log.warn("deleted files that a lapsed session may have open are given up: space is short");
 }

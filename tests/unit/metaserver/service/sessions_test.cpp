@@ -229,7 +229,7 @@ TEST_CASE("a file that grows after the lapse is not kept in space that is needed
   CHECK(has_deletion(cluster->node(0), inode));
 }
 
-TEST_CASE("a new leader waits for all dataservers before it finds no space for an unlinked file", "[sessions]") {
+TEST_CASE("a leader waits for all dataservers before it finds no space for an unlinked file", "[sessions]") {
   const NoTrash no_trash;
   const auto cluster = mounted_cluster(4);
   REQUIRE(cluster);
@@ -238,9 +238,10 @@ TEST_CASE("a new leader waits for all dataservers before it finds no space for a
   REQUIRE(cluster->call(remove_request(kSessionA, 3, "a")).ok());
   for (std::size_t i = 0; i < 4; ++i) cluster->node(i).free_bytes = i == 0 ? 100 : 600;
   cluster->world().run_for(20s);
-  cluster->kill_server();
+  const bool is_leader_new = GENERATE(true, false);
+  if (is_leader_new) cluster->kill_server();
   cluster->kill_node(2);
-  REQUIRE(cluster->start_server().ok());
+  if (is_leader_new) REQUIRE(cluster->start_server().ok());
   const bool are_back_in_time = GENERATE(true, false);
   cluster->world().run_for(are_back_in_time ? 5min : 11min);
   cluster->start_node(2);
