@@ -295,6 +295,7 @@ struct Verdict {
   std::string headline;
   std::vector<Finding> findings;  // the worst first
   std::uint64_t ranges_sharing_a_host = 0;
+  std::uint64_t nearly_full_dataservers = 0;
   std::uint64_t unreadable_files = 0;
   std::uint64_t unreadable_in_trash = 0;
 
@@ -304,6 +305,7 @@ struct Verdict {
     v("headline", headline);
     v("findings", findings);
     v("ranges_sharing_a_host", ranges_sharing_a_host);
+    v("nearly_full_dataservers", nearly_full_dataservers);
     v("unreadable_files", unreadable_files);
     v("unreadable_in_trash", unreadable_in_trash);
   }

@@ -68,6 +68,7 @@ answers::Verdict describe_verdict(const Verdict& verdict, const Health& health) 
   for (const Finding& finding : verdict.findings)
     told.findings.push_back({name_of(finding.level), finding.about, finding.title, finding.advice});
   told.ranges_sharing_a_host = count_sharing_a_host(health);
+  told.nearly_full_dataservers = count_nearly_full(health);
   told.unreadable_files = health.unreadable_files;
   told.unreadable_in_trash = health.unreadable_in_trash;
   return told;
@@ -193,6 +194,7 @@ Result<Health> HealthMethods::gather() {
   }
   if (!ring) return found;
   if (const std::optional<SnapshotBytes>& held = snapshots_.held()) found.held_by_snapshots = held->total;
+  MENDFS_TRY(found.held_by_orphans, orphan_bytes_max(leading_.names));
   found.space_missing = drain_space_missing(*ring);
   MENDFS_TRY(const TrashReach trash, trash_reach(leading_.names, leading_.map, leading_.loop.wall_now()));
   found.rescue = rescue_.status();

@@ -116,6 +116,9 @@ std::string write_metrics(const answers::ClusterStatus& status, const CallTable&
     text.tell(prefix + "ranges_sharing_a_host", "gauge",
               "Placement groups with two copies on one host, although another host has none.",
               static_cast<double>(verdict->ranges_sharing_a_host));
+    text.tell(prefix + "nearly_full_dataservers", "gauge",
+              "Dataservers with less than 10 % of their disk free, where the trash counts as free.",
+              static_cast<double>(verdict->nearly_full_dataservers));
   }
   text.tell(prefix + "trash_entries", "gauge", "Names in the trash.", static_cast<double>(status.trash.entries));
   text.tell(prefix + "trash_bytes", "gauge", "The sizes of the files that only the trash has.",

@@ -36,6 +36,11 @@ std::string rough_time(std::uint64_t seconds) {
   return seconds < 7200 ? fmt::format("{} min", seconds / 60) : fmt::format("{} h", seconds / 3600);
 }
 
+/// Other programs' files count too, and the trash does not. Requires: the size of the disk is known.
+double share_of_whole_disk(const Health::Dataserver& server) {
+  return 1 - static_cast<double>(server.free_bytes + server.trash_bytes) / static_cast<double>(server.total_bytes);
+}
+
 class Judge {
  public:
   explicit Judge(const Health& health) : health_(health) {
@@ -346,8 +351,7 @@ class Judge {
   /// A disk that other programs have filled is only a note, since its free tenth may be far more than mendfs needs.
   void judge_disk(const Health::Dataserver& server) {
     if (!has_blocks(server)) return;
-    const double of_whole_disk =
-        1 - static_cast<double>(server.free_bytes + server.trash_bytes) / static_cast<double>(server.total_bytes);
+    const double of_whole_disk = share_of_whole_disk(server);
     const bool is_filled_by_files = server.live_share >= kWarnedShare;
     if (is_full(server))
       add(Bad, "dataservers", fmt::format("The disk of dataserver {} is full", server.slot),
@@ -386,6 +390,11 @@ class Judge {
       return fmt::format(
           "Add {}. Data from before the last metadata restore is freed only after `mend checkpoint accept`.",
           more_space());
+    if (health_.held_by_orphans >= std::max<std::uint64_t>(health_.held_by_snapshots, 1u << 20))
+      return fmt::format(
+          "Delete files, or add {}. Data that belongs to no file takes up to {} MiB in the trash, and is not purged "
+          "early: `mend trash list /lost+found` shows it, and `mend trash empty /lost+found` frees it.",
+          more_space(), health_.held_by_orphans >> 20);
     if (health_.held_by_snapshots < (1u << 20)) return fmt::format("Delete files, or add {}.", more_space());
     return fmt::format(
         "Delete files, or add {}. Snapshots hold about {} MiB: `mend snapshot list /` says what the deletion of each "
@@ -491,5 +500,11 @@ std::string why_not_to_restart(const answers::Verdict& verdict) {
 }
 
 Verdict judge(const Health& health) { return {Judge(health).findings()}; }
+
+std::size_t count_nearly_full(const Health& health) {
+  return static_cast<std::size_t>(std::ranges::count_if(health.dataservers, [](const Health::Dataserver& server) {
+    return server.answers && server.total_bytes > 0 && share_of_whole_disk(server) > kWarnedShare;
+  }));
+}
 
 }  // namespace mendfs::metaserver

@@ -81,6 +81,7 @@ struct Health {
   /// The way back from a restore is open, and holds space.
   std::optional<std::int64_t> restore_hours_left;
   std::uint64_t held_by_snapshots = 0;  // bytes that no live file has
+  std::uint64_t held_by_orphans = 0;    // at most so many bytes of the trash are not purged for their space
   std::uint64_t unreadable_files = 0;
   std::uint64_t unreadable_in_trash = 0;           // not among these
   std::uint64_t unreadable_in_held_snapshots = 0;  // likewise
@@ -110,6 +111,10 @@ struct Verdict {
   std::string headline() const { return is_well() ? "All is well" : findings.front().title; }
 };
 Verdict judge(const Health& health);
+
+/// Returns how many dataservers have less than a tenth of their disk free, where their part of the trash counts as
+/// free.
+std::size_t count_nearly_full(const Health& health);
 
 /// Returns the title of the worst finding that the restart of a server could make worse, or nothing.
 std::string why_not_to_restart(const answers::Verdict& verdict);

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <limits>
 
+#include "metaserver/namespace/records/limits.h"
+
 namespace mendfs::metaserver {
 namespace {
 
@@ -72,6 +74,21 @@ RoomRequests SpaceMeter::room_requests(Time now) const {
   return current;
 }
 
+Result<std::uint64_t> orphan_bytes_max(Namespace& names) {
+  MENDFS_TRY(const CensusRecord census, names.census());
+  if (census.folder == 0) return 0;
+  MENDFS_TRY(const FolderRecord folder, names.folder(census.folder));
+  if (folder.trash_count == 0) return 0;
+  // All orphans count as sparse files.
+  MENDFS_TRY(const FolderRecord sparse, names.folder(kTrashedSparseFiles));
+  const std::uint64_t most = sparse.sums.bytes();
+  // Older events may have been forgotten.
+  if (census.events.size() >= kOrphanEventsKept) return most;
+  std::uint64_t found = 0;
+  for (const CensusRecord::Event& event : census.events) found += std::min(event.orphans.bytes, most - found);
+  return found;
+}
+
 Result<Space> without_trash(Namespace& names, Space space) {
   MENDFS_TRY(const FolderRecord dense, names.folder(kTrashedFiles));
   MENDFS_TRY(const FolderRecord sparse, names.folder(kTrashedSparseFiles));
@@ -87,8 +104,10 @@ Result<Space> without_trash(Namespace& names, Space space) {
   // Sparse files count with as much of the used space as all other files cannot explain. What a snapshot may still have
   // is not free.
   const bool has_snapshots = snapshots.count > 0;
-  const double kept = stored(root) + (has_snapshots ? stored(shared) : 0);
-  const double unsure = stored(sparse) + (has_snapshots ? 0 : stored(shared));
+  MENDFS_TRY(const std::uint64_t orphan_bytes, orphan_bytes_max(names));
+  const double orphans = static_cast<double>(orphan_bytes) * stored_per_byte;
+  const double kept = stored(root) + orphans + (has_snapshots ? stored(shared) : 0);
+  const double unsure = stored(sparse) - orphans + (has_snapshots ? 0 : stored(shared));
   const double unexplained = std::max(0.0, used - stored(dense) - kept);
   const double trash = std::min(used, stored(dense) + std::min(unsure, unexplained));
   space.used -= std::min(space.used, static_cast<std::uint64_t>(trash));

@@ -47,7 +47,10 @@ class SpaceMeter {
   std::map<Slot, Request> requests_;
 };
 
-/// Counts the space that the trash takes as free.
+/// Returns an upper bound for the size of the orphans in the trash, without reading their entries.
+Result<std::uint64_t> orphan_bytes_max(Namespace& names);
+
+/// Counts the space that the trash takes as free. Orphans stay used, because they are never purged for their space.
 Result<Space> without_trash(Namespace& names, Space space);
 
 /// Returns the part of all stored bytes that belongs to the trash. It serves as the estimate for each disk too.

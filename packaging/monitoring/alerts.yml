@@ -74,12 +74,12 @@ groups:
           summary: Writes at {{ $labels.instance }} wait for another dataserver
           description: "`mend status` says for which one."
 
-      # The trash may fill a disk, and is purged when the space is needed. This rule assumes that all of the trash lies
-      # on the disk. MendfsNotWell has the leader's closer estimate.
+      # The trash may fill a disk, and is purged when the space is needed. Only the leader can tell that from a disk
+      # that files have filled.
       - alert: MendfsDiskFull
         expr: >-
-          (mendfs_dataserver_free_bytes + scalar(max(last_over_time(mendfs_metaserver_trash_bytes[2m])) or vector(0)))
-          / mendfs_dataserver_size_bytes < 0.1
+          mendfs_dataserver_free_bytes / mendfs_dataserver_size_bytes < 0.1
+          and on () last_over_time(mendfs_metaserver_nearly_full_dataservers[2m]) > 0
         for: 5m
         labels: { severity: warning }
         annotations:

@@ -234,15 +234,20 @@ tests:
         eval_time: 60m
         exp_samples: [{ labels: "{}", value: 3 }]
 
-  # The trash fills the disk for ten minutes, and then live files do.
+  # The trash fills the disk for ten minutes, and then live files do. Another filesystem with a large trash and no full
+  # disk does not silence the alert.
   - interval: 1m
     input_series:
       - series: 'mendfs_dataserver_free_bytes{instance="h1:9101"}'
         values: "2+0x30"
       - series: 'mendfs_dataserver_size_bytes{instance="h1:9101"}'
         values: "100+0x30"
-      - series: 'mendfs_metaserver_trash_bytes{instance="h1:1111"}'
-        values: "30+0x10 0+0x19"
+      - series: 'mendfs_metaserver_nearly_full_dataservers{instance="h1:1111"}'
+        values: "0+0x10 1+0x19"
+      - series: 'mendfs_metaserver_nearly_full_dataservers{instance="other:1111"}'
+        values: "0+0x30"
+      - series: 'mendfs_metaserver_trash_bytes{instance="other:1111"}'
+        values: "1000+0x30"
     promql_expr_test:
       - expr: count(ALERTS{alertname="MendfsDiskFull"})
         eval_time: 10m

@@ -102,6 +102,22 @@ TEST_CASE_METHOD(CountedFiles, "1: orphans wait in the trash, and are freed when
   }
 }
 
+TEST_CASE_METHOD(CountedFiles, "df counts orphans as used, since they are not purged for their space", "[census]") {
+  const auto used = [this] {
+    const Result<protocol::StatFsReply> space = run(world, filesystem->statfs());
+    REQUIRE(space.ok());
+    return space->total_bytes - space->free_bytes;
+  };
+  orphan(base + base);
+  census();
+  census();
+  REQUIRE(orphans().size() == 1);
+  CHECK(used() >= 3 * kSize);
+  ask_folder(folder_request(folder_op::EmptyTrash{}, "/lost+found"));
+  world.run_for(30s);
+  CHECK(used() < 2 * kSize);
+}
+
 TEST_CASE_METHOD(CountedFiles, "1: a clock that is ahead frees no orphan", "[census]") {
   cluster.census_options().keep = 200s;
   const InodeNumber number = orphan(base);

@@ -197,6 +197,16 @@ TEST_CASE_METHOD(WellCluster, "a disk that the trash has filled is well", "[verd
   server(2).free_bytes = 0;
   server(2).trash_bytes = server(2).total_bytes / 2;
   CHECK(judge(health).findings.empty());
+  CHECK(count_nearly_full(health) == 0);
+  server(2).trash_bytes = server(2).total_bytes / 20;
+  CHECK(count_nearly_full(health) == 1);
+}
+
+TEST_CASE_METHOD(WellCluster, "the advice for a full filesystem names the orphans that take its space", "[verdict]") {
+  health.live_share = 0.95;
+  CHECK_THAT(worst().advice, !Contains("lost+found"));
+  health.held_by_orphans = 5u << 20;
+  CHECK_THAT(worst().advice, Contains("up to 5 MiB") && Contains("mend trash empty /lost+found"));
 }
 
 TEST_CASE_METHOD(WellCluster, "the status does not promise writes while a disk is full", "[verdict]") {
