@@ -169,13 +169,17 @@ echo "$@"
     def test_it_tries_again(self):
         self.assertEqual(self.run_helper("m", "/mnt", "-o", "retry=1", failures=2).stdout.count("\n"), 3)
         self.assertEqual(self.run_helper("m", "/mnt", "-o", "retry=0", failures=2).returncode, 1)
+        for typed in ("08", "30s", "5min", "2 Hours", "1d"):
+            self.assertEqual(self.run_helper("m", "/mnt", "-o", f"retry={typed}", failures=1).returncode, 0, typed)
+        self.assertEqual(self.run_helper("m", "/mnt", "-o", "retry=00", failures=1).returncode, 1)
         # A wrong command line stays wrong.
         self.assertEqual(self.run_helper("m", "/mnt", failures=2, status=2).returncode, 2)
 
     def test_bad_input_is_named(self):
         for arguments in (["m"], ["m", "/mnt", "more"], ["m", "/mnt", "-o"], ["m", "/mnt", "-x"],
                           ["m", "/mnt", "-N"], ["m", "/mnt", "-N", "/no/such"],
-                          ["m", "/mnt", "-o", "retry=x"], ["m", "/mnt", "-o", "retry="]):
+                          ["m", "/mnt", "-o", "retry=x"], ["m", "/mnt", "-o", "retry="],
+                          ["m", "/mnt", "-o", "retry=5x"], ["m", "/mnt", "-o", "retry=1234567"]):
             done = self.run_helper(*arguments)
             self.assertEqual(done.returncode, 1)
             self.assertRegex(done.stderr, r"^mount\.mendfs: .+\n$")
