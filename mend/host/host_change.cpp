@@ -42,12 +42,19 @@ Task<Result<std::string>> take_host_out(Servers* servers, HostRemoval removal) {
   after = co_await confirm_silence(servers, std::move(after));
   cli::remember_metaservers(after.metaservers());
   std::string units = "mendfs-gateway mendfs-metaserver";
-  for (const ClusterView::Dataserver& server : before.dataservers)
-    if (host.has(server.address)) units += " " + dataserver_unit(server.address.port);
+  std::string warning;
+  for (const ClusterView::Dataserver& server : before.dataservers) {
+    if (!host.has(server.address)) continue;
+    units += " " + dataserver_unit(server.address.port);
+    if (!server.answers)
+      warning =
+          "warning: disks that were offline may still hold an automatic metadata backup with the users' secret keys. "
+          "Erase them before they leave your control\n";
+  }
   co_return fmt::format(
       "{} has left, and can be switched off. If it stays on, type there: systemctl disable --now {}\n"
-      "It has the key until you replace that: mend key rotate\n{}",
-      host.name, units, describe_protection(after));
+      "It has the key until you replace that: mend key rotate\n{}{}",
+      host.name, units, warning, describe_protection(after));
 }
 
 Task<Outcome> remove_host(Servers* servers, HostRemoval removal) {

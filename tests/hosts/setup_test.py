@@ -190,7 +190,9 @@ class Setup(InstalledScenario):
         eventually(lambda: "h1:1111 does not answer" in h2.attempt("mend meta status").stderr, "its metaserver too")
         self.assertIn("remove the metaserver h1:1111", h2.type("mend host remove h1 --dry-run"))
         self.refused(h2, "mend host remove h3", "too few metaservers would answer")
-        self.assertIn("There are two metaservers", h2.type("mend host remove h1"))
+        said = h2.type("mend host remove h1")
+        self.assertIn("There are two metaservers", said)
+        self.assertIn("secret keys", said)
         self.until_well(h2)
 
     def test_a_host_leaves_and_the_key_is_replaced(self):
