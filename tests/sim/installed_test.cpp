@@ -87,13 +87,21 @@ TEST_CASE("a user who lowers a colleague's protection is found", "[installed]") 
   CHECK_THAT(lab.drill.meddle(RoutineDrill::kAdministrator), Catch::Contains("0 s with 0 entries, 0 snapshots"));
 }
 
+TEST_CASE("a user whose moves lower a colleague's copies is found", "[installed]") {
+  InstalledLab lab;
+  CHECK(lab.drill.move_files(RoutineDrill::kAdministrator + 1) == "");
+  CHECK(lab.drill.checked().contains("files moved into a folder with one copy"));
+  CHECK_THAT(lab.drill.move_files(RoutineDrill::kAdministrator), Catch::Contains("has lowered the copies of /file"));
+}
+
 TEST_CASE("a reboot that deletes from the trash is found", "[installed]") {
   InstalledLab lab;
   REQUIRE(lab.drill.delete_files() == "");
-  CHECK(lab.drill.reboot(lab.cluster.hosts(), 10s) == "");
+  CHECK(lab.drill.restart(lab.cluster.hosts(), RoutineDrill::Restart::PowerCut, 10s) == "");
   CHECK(lab.drill.checked().contains("files in the trash across a reboot"));
   lab.cluster.limit_trash(8);
-  CHECK_THAT(lab.drill.reboot(lab.cluster.hosts(), 10s), Catch::Contains("a reboot has deleted /lab/"));
+  CHECK_THAT(lab.drill.restart(lab.cluster.hosts(), RoutineDrill::Restart::PowerCut, 10s),
+             Catch::Contains("a reboot has deleted /lab/"));
 }
 
 TEST_CASE("a write that fails while the status says that writes go on is found", "[installed]") {

@@ -25,6 +25,8 @@ constexpr std::uint64_t kLabFilePart = 128;
 constexpr Duration kIdleBeforeDeletion = 75s;
 /// The leader hears of space and of deletions within this time.
 constexpr Duration kLeaderHearsWithin = 3s;
+/// A migration of a few small files would be over after this time.
+constexpr Duration kMigratedWithin = 15s;
 
 std::string home_in_lab(std::uint32_t uid) { return fmt::format("{}/{}", kLabFolder, uid); }
 
@@ -104,9 +106,10 @@ std::string RoutineDrill::until_whole() {
   return "";
 }
 
-void RoutineDrill::cut_power(std::size_t host) {
-  for (const Slot slot : cluster_.slots_on(host)) cluster_.data(slot).power_cut();
-  if (host < cluster_.member_count()) cluster_.meta(host).power_cut();
+void RoutineDrill::stop(std::size_t host, Restart how) {
+  const auto end = how == Restart::PowerCut ? &SimProcess::power_cut : &SimProcess::kill;
+  for (const Slot slot : cluster_.slots_on(host)) (cluster_.data(slot).*end)();
+  if (host < cluster_.member_count()) (cluster_.meta(host).*end)();
 }
 
 std::string RoutineDrill::prepare() { return finish("creating the users' folders", make_folders()); }
@@ -135,6 +138,10 @@ Task<Result<void>> RoutineDrill::make_folders() {
 }
 
 std::string RoutineDrill::meddle(std::uint32_t uid) { return finish("a user meddles", try_to_weaken(uid)); }
+
+std::string RoutineDrill::move_files(std::uint32_t uid) {
+  return finish("a user moves a colleague's files", try_to_weaken_by_moves(uid));
+}
 
 /// Describes what protects the files of the last user.
 Task<Result<std::string>> RoutineDrill::describe_protection() {
@@ -188,6 +195,41 @@ Task<Result<void>> RoutineDrill::try_to_weaken(std::uint32_t uid) {
   co_return Result<void>();
 }
 
+Task<Result<void>> RoutineDrill::try_to_weaken_by_moves(std::uint32_t uid) {
+  const std::string scratch = fmt::format("{}/scratch", kLabFolder);
+  const std::string home = home_in_lab(kAdministrator + kUserCount - 1);
+  MENDFS_CO_TRY_VOID(co_await make_owned(scratch, S_IFDIR | 0777, uid));
+  MENDFS_CO_TRY(const protocol::Attributes folder, co_await find_path(*filesystem_, scratch));
+  const std::uint32_t usual_copies = folder.layout.copy_count;
+  protocol::SetXattrRequest one_copy;
+  one_copy.inode = folder.inode;
+  one_copy.name = protocol::kCopiesName;
+  one_copy.value = "1";
+  MENDFS_CO_TRY_VOID(co_await filesystem_->set_xattr(one_copy));
+
+  const protocol::FolderRequest restore = lab_request(uid, folder_op::RestoreTrashTo{.to = scratch});
+  (void)co_await filesystem_->ask_folder(restore);
+  const std::vector<std::pair<std::string, std::string>> moves{{home + "/0", scratch + "/file"},
+                                                               {home, scratch + "/folder"}};
+  for (const auto& [from, to] : moves) MENDFS_CO_TRY_VOID(co_await rename_path(*filesystem_, from, to));
+  // Repeating the setting lowers what was moved in. fuseclient permits that only to administrators.
+  if (uid == kAdministrator) MENDFS_CO_TRY_VOID(co_await filesystem_->set_xattr(one_copy));
+  co_await sleep_for(machine_.loop(), kMigratedWithin);
+  MENDFS_CO_TRY(const auto tree, co_await list_tree(*filesystem_, folder.inode));
+  for (const auto& [path, file] : tree) {
+    if (!S_ISREG(file.mode)) continue;
+    if (file.layout.copy_count < usual_copies)
+      co_return Error(ErrorCode::Corruption, fmt::format("user {} has lowered the copies of {}", uid, path));
+    ++checked_["files moved into a folder with one copy"];
+  }
+  for (auto move = moves.rbegin(); move != moves.rend(); ++move)
+    MENDFS_CO_TRY_VOID(co_await rename_path(*filesystem_, move->second, move->first));
+  // The placement groups with one copy end only when the trash no longer has the folder.
+  MENDFS_CO_TRY_VOID(co_await remove_path(*filesystem_, scratch));
+  MENDFS_CO_TRY_VOID(co_await filesystem_->ask_folder(lab_request(kAdministrator, folder_op::EmptyTrash{})));
+  co_return Result<void>();
+}
+
 std::string RoutineDrill::delete_files() {
   world_.run_for(kIdleBeforeDeletion);
   std::string wrong = finish("deleting the users' files", remove_files());
@@ -214,14 +256,14 @@ Task<Result<void>> RoutineDrill::take_inventory(Inventory* inventory) {
   co_return Result<void>();
 }
 
-std::string RoutineDrill::reboot(const std::vector<std::size_t>& hosts, Duration downtime) {
+std::string RoutineDrill::restart(const std::vector<std::size_t>& hosts, Restart how, Duration downtime) {
   Inventory before;
   if (std::string wrong = finish("listing all files", take_inventory(&before)); !wrong.empty()) return wrong;
   // Such a disk has the trash purged with or without a reboot.
   if (is_any_disk_at_reserve(cluster_))
     std::erase_if(before, [](const auto& file) { return file.first.ends_with(" in the trash"); });
   for (const std::size_t host : hosts) {
-    cut_power(host);
+    stop(host, how);
     world_.run_for(downtime);
     if (std::string wrong = until_whole(); !wrong.empty()) return wrong;
   }
@@ -244,7 +286,7 @@ Task<Result<void>> RoutineDrill::note_free_space() {
 
 std::string RoutineDrill::switch_off(std::size_t host, Duration length) {
   std::string wrong = finish("df", note_free_space());
-  cut_power(host);
+  stop(host, Restart::PowerCut);
   world_.run_for(length);
   return wrong;
 }

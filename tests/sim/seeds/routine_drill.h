@@ -32,10 +32,16 @@ class RoutineDrill {
   std::string prepare();
   /// This user owns the shared folder, and tries each way to weaken it.
   std::string meddle(std::uint32_t uid);
+  /// This user moves a colleague's files into a folder with a single copy, and restores others there from the trash.
+  std::string move_files(std::uint32_t uid);
   /// Waits until the cluster has been idle for a while. Then the users delete their files.
   std::string delete_files();
-  /// Reboots these hosts in turn, as an upgrade does. Each stays offline for `downtime`.
-  std::string reboot(const std::vector<std::size_t>& hosts, Duration downtime);
+  enum class Restart {
+    PowerCut,
+    ServersOnly,  // as in an upgrade: the machine stays up, and refuses connections
+  };
+  /// Restarts these hosts in turn. Each stays offline for `downtime`.
+  std::string restart(const std::vector<std::size_t>& hosts, Restart how, Duration downtime);
   /// Notes the free space, and takes the host offline. It stays offline after this time has passed.
   std::string switch_off(std::size_t host, Duration length);
   /// Writes a part of the free space, unless the health status says that writes wait. Requires: switch_off().
@@ -53,10 +59,11 @@ class RoutineDrill {
   std::string finish(const char* what, Task<Result<void>> job);
   Task<Result<void>> run_on_machine(Task<Result<void>> job);
   std::string until_whole();
-  void cut_power(std::size_t host);
+  void stop(std::size_t host, Restart how);
   Task<Result<void>> make_folders();
   Task<Result<void>> make_owned(std::string path, std::uint32_t mode, std::uint32_t uid);
   Task<Result<void>> try_to_weaken(std::uint32_t uid);
+  Task<Result<void>> try_to_weaken_by_moves(std::uint32_t uid);
   Task<Result<std::string>> describe_protection();
   Task<Result<void>> remove_files();
   Task<Result<void>> take_inventory(Inventory* inventory);

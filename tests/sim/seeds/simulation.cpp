@@ -219,10 +219,13 @@ class Run {
     const auto any_host = [&] { return hosts[random.below(hosts.size())]; };
     step([&] { return routine.prepare(); });
     step([&] { return routine.meddle(RoutineDrill::kAdministrator + 1); });
+    step([&] { return routine.move_files(RoutineDrill::kAdministrator + 1); });
     perform("filling the disks", &Run::fill);
     step([&] { return routine.delete_files(); });
-    const std::vector<std::size_t> rebooted = random.one_in(4) ? hosts : std::vector{any_host()};
-    step([&] { return routine.reboot(rebooted, random.between(2, 20) * 1s); });
+    const bool is_upgrade = random.one_in(4);
+    const std::vector<std::size_t> restarted = is_upgrade ? hosts : std::vector{any_host()};
+    const auto how = is_upgrade ? RoutineDrill::Restart::ServersOnly : RoutineDrill::Restart::PowerCut;
+    step([&] { return routine.restart(restarted, how, random.between(2, 20) * 1s); });
     // Repairs begin only after ten minutes, which take as long to simulate as the rest of a seed.
     const bool is_long = hosts.size() > shape_.redundancy.write_min && random.one_in(8);
     const Duration outage = is_long ? shape_.redundancy.replace_after + 1min : Duration(10s);
