@@ -74,6 +74,11 @@ Task<Result<void>> ClusterCreator::create(FirstMount mount) {
         fmt::format("the metaserver was started with --copies {}, which needs as many dataservers, but this "
                     "client names {}",
                     command.copy_count, mount.addresses.size())};
+  if (command.write_min > command.copy_count)
+    co_return Error{ErrorCode::Refused,
+                    fmt::format("the metaserver was started with --write-min {}, but makes only {} copies: start it "
+                                "again with a lower --write-min, or with more --copies",
+                                command.write_min, command.copy_count)};
   if (proposed_cluster_.is_zero()) proposed_cluster_ = {leading_.env.random.next(), leading_.env.random.next()};
   command.cluster = proposed_cluster_;
   command.name_seed = leading_.env.random.next();

@@ -23,6 +23,18 @@ TEST_CASE("the first mount makes the ring, and every dataserver is adopted with 
   CHECK(cluster.world().now() < 2s);
 }
 
+TEST_CASE("the first mount is refused if the metaserver's copies or write minimum cannot be met", "[mount]") {
+  Cluster cluster(3);
+  const bool has_too_many_copies = GENERATE(false, true);
+  cluster.options().copy_count = has_too_many_copies ? 4 : 3;
+  cluster.options().write_min = 4;
+  cluster.start_nodes();
+  REQUIRE(cluster.start_server().ok());
+  const auto mounted = cluster.mount(kSessionA, cluster.addresses());
+  CHECK(mounted.meta.code == ErrorCode::Refused);
+  CHECK_THAT(mounted.meta.message, Catch::Contains(has_too_many_copies ? "--copies 4" : "--write-min 4"));
+}
+
 TEST_CASE("the first mount waits for dataservers that start late", "[mount]") {
   Cluster cluster(3);
   cluster.start_node(0);
