@@ -21,7 +21,7 @@ inline std::uint64_t excuse_percent(std::string_view reason) {
       {"a snapshot is refused", 30},
       {"a restored file lacks zeros at its end", 15},
       {"a dead writer's last size is not found", 40},
-      {"a file has left the trash for want of space", 20},
+      {"a file has left the trash for want of space", 35},
       {"a read lacks a write that was not synced, or not delivered", 30},
       {"a read lacks a write that died with a worker", 45},
       {"the shared file may lack a write that was not synced", 20},

@@ -32,7 +32,7 @@ class RoutineDrill {
   std::string prepare();
   /// This user owns the shared folder, and tries each way to weaken it.
   std::string meddle(std::uint32_t uid);
-  /// This user moves a colleague's files into a folder with a single copy, and restores others there from the trash.
+  /// This user moves a colleague's files into a folder with a single copy, and tries to restore others there.
   std::string move_files(std::uint32_t uid);
   /// Waits until the cluster has been idle for a while. Then the users delete their files.
   std::string delete_files();
