@@ -360,8 +360,7 @@ TEST_CASE_METHOD(Restores, "a write beyond the end that failed for space adds no
   });
   const std::string bytes(100, 'X');
   const Buffer buffer = Buffer::copy_of(bytes_of(bytes));
-  client::PreparedWrite prepared = client::prepare_write(offset, buffer, kBlockSizeDefault);
-  REQUIRE(run(world, filesystem->write(opened->handle, std::move(prepared))).ok());
+  REQUIRE(run(world, filesystem->write(opened->handle, client::prepare_write(offset, buffer, kBlockSizeDefault))).ok());
   REQUIRE(run(world, filesystem->fsync(opened->handle, false)).code() == ErrorCode::NoSpace);
   filesystem->release(opened->handle);
   full.set_fault({});

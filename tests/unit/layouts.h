@@ -14,6 +14,7 @@
 #include <cstdint>
 #include <vector>
 
+#include "base/release.h"
 #include "block/types.h"
 #include "mend/setup/cluster_steps.h"
 

@@ -158,7 +158,7 @@ TEST_CASE_METHOD(TwoServers, "scrubs come as often as the options say, also afte
 
 TEST_CASE_METHOD(TwoServers, "a scrub says why it has not checked all", "[dataserver][scrub]") {
   DataServerOptions given = options(1);
-  given.store.segment_size = 8 * settings.block_size;
+  given.store.segment_size = std::uint64_t{8} * settings.block_size;
   REQUIRE((start(options(0))->serving() && start(given)->serving()));
   const auto unchecked = [&] {
     (void)call_struct(1, "scrub.start");
@@ -200,7 +200,7 @@ TEST_CASE_METHOD(TwoServers, "a scrub says why it has not checked all", "[datase
 TEST_CASE_METHOD(TwoServers, "a scrub goes on after a restart where it was", "[dataserver][scrub]") {
   constexpr int kBlocks = 120;
   DataServerOptions given = options(0);
-  given.store.segment_size = 8 * settings.block_size;
+  given.store.segment_size = std::uint64_t{8} * settings.block_size;
   REQUIRE((start(given)->serving() && start(options(1))->serving()));
   make_all_ready();
   for (int block = 0; block < kBlocks; ++block) (void)put(block);

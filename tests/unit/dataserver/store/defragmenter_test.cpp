@@ -19,7 +19,7 @@ class StripeFixture : public StoreFixture {
   explicit StripeFixture(std::uint64_t seed = 1, std::uint32_t stripe_blocks = kBlocks)
       : StoreFixture(seed), step_(3, stripe_blocks) {
     store.reset();
-    options.segment_size = 2 * kBlocks * test_block_size();
+    options.segment_size = std::uint64_t{2} * kBlocks * test_block_size();
     options.reserve_size = 4 * options.segment_size;
     open();
     for (std::uint32_t first = 0; first < kBlocks; first += kBlocksInRecord) write(first, kBlocksInRecord);
