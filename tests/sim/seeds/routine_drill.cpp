@@ -318,7 +318,13 @@ Task<Result<void>> RoutineDrill::write_files() {
   // a stripe is a tiny part of the free space.
   constexpr std::uint64_t kFilesMin = 16;
   constexpr std::uint64_t kBlock = 4096;
-  file_size_ = std::min(file_size_, std::max(fitting / kFilesMin / kBlock * kBlock, kBlock));
+  // A disk hands placement groups to other hosts when less than a 64th of it is free. A real write is far smaller than
+  // that, but a larger one would be refused before the disk counts as full.
+  constexpr std::uint64_t kWritesInDiskMin = 80;
+  std::uint64_t size_max = fitting / kFilesMin;
+  const Placement placement = cluster_.placement();
+  for (const auto& [slot, disk] : placement.disks) size_max = std::min(size_max, disk.room / kWritesInDiskMin);
+  file_size_ = std::min(file_size_, std::max(size_max / kBlock * kBlock, kBlock));
   for (std::uint64_t written = 0; written + file_size_ <= fitting; written += file_size_) {
     const auto uid = static_cast<std::uint32_t>(kAdministrator + written / file_size_ % kUserCount);
     const Result<void> made = co_await make_owned(fmt::format("{}/at-{}", kLabFolder, written), S_IFREG | 0666, uid);
