@@ -176,3 +176,10 @@ set_tests_properties(lint_tidy PROPERTIES TIMEOUT 3000)
 foreach(script deps lint lint_coroutines lint_links lint_words mutants sim test_summary)
   mendfs_run(scripts_${script} lint ${CMAKE_CURRENT_SOURCE_DIR}/unit/scripts/${script}_test.py)
 endforeach()
+
+# scripts/test --quick runs these. Together they must take no more than about two minutes on two cores, which leaves the
+# rest of five minutes for the build after a small change.
+get_property(quick_tests DIRECTORY PROPERTY TESTS)
+set(short_simulations "census|drain|gateway|leaders|locks|lost|restore|visible")
+list(FILTER quick_tests INCLUDE REGEX "^(unit_.*|lint|sim_(${short_simulations})|integration_(bytes|names|rename))$")
+set_property(TEST ${quick_tests} APPEND PROPERTY LABELS quick)
