@@ -203,7 +203,7 @@ class Setup(InstalledScenario):
         cl.type(f"mend join {token}")
         cl.type(f"mount -t mendfs h1:/ {MNT}")
         load = self.load_on(cl, "files")
-        self.refused(cl, "mend token", "type this on one of the hosts (h1, h2, h3, h4)")
+        self.refused(cl, "mend token", r"type this on one of the hosts \(h1, h2, h3, h4\)")
 
         self.assertIn("h1 has left", h2.type("mend host remove h1"))
         self.assertEqual(self.metaservers(h2), ["h2:1111", "h3:1111", "h4:1111"])
