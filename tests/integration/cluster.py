@@ -15,6 +15,7 @@ are taken from a range of its own, with a lock each, so tests run side by side. 
 eventually() waits for a condition until a deadline.
 """
 
+import contextlib
 import fcntl
 import http.client
 import json
@@ -26,6 +27,7 @@ import socket
 import subprocess
 import sys
 import tempfile
+import time
 import unittest
 import xmlrpc.client
 
@@ -100,6 +102,7 @@ class Cluster:
         data_ports = data_ports or [self.ports.take() for _ in range(dataservers)]
         self.directory = pathlib.Path(tempfile.mkdtemp(prefix="mendfs-test-"))
         self.mounts = []
+        self._settled_bytes = 0
         self.metaservers = self._metaservers(meta_ports)
         self.dataservers = [
             self._server(f"dataserver{i}", ["dataserver", i, *data_ports], port, f"datastore{i}")
@@ -230,6 +233,20 @@ class Cluster:
         """Deleted files and old versions keep their inodes and their blocks until then."""
         eventually(lambda: self.mend("trash", "empty", "--json", "/"), "the trash is emptied")
 
+    def settle_writes(self):
+        """Call it before damaging a block. Half a second after a direct write that the mount has not confirmed, the
+        primary forwards the data once more (timing::kDirectConfirm), which would overwrite the damage."""
+        if self._segment_bytes() != self._settled_bytes:
+            time.sleep(1.5)
+            self._settled_bytes = self._segment_bytes()
+
+    def _segment_bytes(self):
+        total = 0
+        for segment in self.directory.glob("datastore*/segments/*"):
+            with contextlib.suppress(FileNotFoundError):
+                total += segment.stat().st_size
+        return total
+
     def corrupt(self, index, path, *arguments):
         """Runs `corrupt` on that dataserver; what it says with --json."""
         done = self.run_corrupt(index, path, *arguments, "--json")
@@ -237,6 +254,7 @@ class Cluster:
         return json.loads(done.stdout)
 
     def run_corrupt(self, index, path, *arguments):
+        self.settle_writes()
         command = [BIN / "corrupt", self.dataserver(index).port, path, *arguments]
         return subprocess.run([str(word) for word in command], capture_output=True, text=True, timeout=DEADLINE)
 

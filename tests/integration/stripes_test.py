@@ -35,6 +35,7 @@ class Stripes(cluster.Scenario):
         where = self.system.metaserver.rpc.ns.locate("/top/sub/file")
         block = 70
         column = (where["start"] + block // where["stripe_blocks"]) % where["slot_count"]
+        self.system.settle_writes()
         self.system.dataservers[where["holders"][column][1]].rpc.block.corrupt(where["data_number"], block, "flip")
         self.assertIn(f"block {block}:", self.mend("verify", path, code=1))
         self.mend("heal", path)

@@ -36,6 +36,7 @@ class Dashboard(WithGateway):
         page.choose_file("#choose", local)
         page.wait_for(f"{AWKWARD} is stored.")
 
+        self.system.settle_writes()
         page.click("td a", AWKWARD)
         page.click("button.copy", "dataserver")
         page.wait_for("is damaged.")
@@ -194,6 +195,7 @@ class Dashboard(WithGateway):
             os.fsync(file.fileno())
         holder = next(server for server in self.system.dataservers
                       if any(int(block["block"]) == 0 for block in server.rpc.block.list(str(number))))
+        self.system.settle_writes()
         holder.rpc.block.corrupt(str(number), "0", "flip")
         self.assertEqual(self.mend("scrub", "--wait").returncode, 0)
         events = self.gateway.json("GET", "/api/events")[1]["events"]

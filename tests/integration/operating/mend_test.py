@@ -220,6 +220,7 @@ class Mend(Scenario):
         os.sync()
         number = str(system.locate("/folder/file")["data_number"])
         server = system.dataserver(1).rpc
+        system.settle_writes()
         for block in server.block.list(number):
             server.block.corrupt(number, block["block"], "delete")
         self.assertEqual(server.block.list(number), [])

@@ -37,6 +37,7 @@ class WithMend(Scenario):
             os.fsync(file.fileno())
 
     def damage(self, path, block, copy):
+        self.system.settle_writes()
         slot = self.system.holders(path, block)[copy]
         self.system.dataserver(slot).rpc.block.corrupt(str(self.system.locate(path)["data_number"]), str(block), "flip")
         return slot
@@ -50,7 +51,10 @@ class WithMend(Scenario):
         return code, output.split("\n")[0]
 
     def wait_for(self, code, headline):
-        eventually(lambda: self.verdict() == (code, headline), f"the verdict is: {headline}")
+        try:
+            eventually(lambda: self.verdict() == (code, headline), f"the verdict is: {headline}")
+        except AssertionError as late:
+            self.fail(f"{late}; `mend status` says: {self.mend('status')}")
 
     def metrics(self):
         with urllib.request.urlopen(f"http://127.0.0.1:{self.system.metaserver.port}/metrics", timeout=DEADLINE) as page:
@@ -447,6 +451,7 @@ class Events(WithMend):
         for name, block in (("data", 1), ("data", 12), ("gone", 5), ("anew", 0)):
             located = self.system.locate(f"/lab/.snap/monday/{name}")
             number = (located["layers"] or [located])[-1]["data_number"]
+            self.system.settle_writes()
             for server in self.system.dataservers:
                 server.rpc.block.corrupt(str(number), str(block), "flip")
         self.assertEqual(self.mend("scrub", "--wait")[0], 1)
