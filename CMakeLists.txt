@@ -1,12 +1,27 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(mendfs VERSION 1.1.0 LANGUAGES CXX)
 
-set(CMAKE_CXX_STANDARD 20)
+if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 16)
+  message(FATAL_ERROR "mendfs needs GCC 16 or later, but ${CMAKE_CXX_COMPILER} is GCC ${CMAKE_CXX_COMPILER_VERSION}. "
+    "Name a newer compiler in CXX, and delete ${CMAKE_BINARY_DIR}. See docs/operating/install.md#get-the-build-tools.")
+endif()
+
+set(CMAKE_CXX_STANDARD 23)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)  # there are none, and the scan would preprocess every file once more
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "-O2 -g1")
+
+# The compiler's C++ library is newer than Debian's, so the programs use a private copy, in the build folder as well as
+# when they are installed. They then run on machines that do not have the compiler.
+execute_process(COMMAND ${CMAKE_CXX_COMPILER} -print-file-name=libstdc++.so.6
+  OUTPUT_VARIABLE cxx_library OUTPUT_STRIP_TRAILING_WHITESPACE COMMAND_ERROR_IS_FATAL ANY)
+set(private_libraries ${CMAKE_BINARY_DIR}/lib/mendfs)
+configure_file(${cxx_library} ${private_libraries}/libstdc++.so.6 COPYONLY)
+set(CMAKE_INSTALL_RPATH $ORIGIN/../lib/mendfs)
+set(CMAKE_BUILD_WITH_INSTALL_RPATH ON)
 
 set(MENDFS_SANITIZE "" CACHE STRING "Sanitizers for every target, as for -fsanitize=")
 option(MENDFS_TESTS "Build the tests, if Catch2 and Python are installed" ON)
@@ -20,7 +35,7 @@ if(CCACHE)
   set(CMAKE_CXX_COMPILER_LAUNCHER ${CCACHE})
 endif()
 # CI shows that this one compiler has no warnings. Those of another must not stop a user's build.
-if(NOT "${CMAKE_CXX_COMPILER_ID} ${CMAKE_CXX_COMPILER_VERSION} ${CMAKE_SYSTEM_PROCESSOR}" STREQUAL "GNU 12.2.0 x86_64")
+if(NOT "${CMAKE_CXX_COMPILER_ID} ${CMAKE_CXX_COMPILER_VERSION} ${CMAKE_SYSTEM_PROCESSOR}" STREQUAL "GNU 16.2.0 x86_64")
   list(PREPEND CMAKE_CXX_COMPILER_LAUNCHER ${PROJECT_SOURCE_DIR}/scripts/compile.sh)
 endif()
 
@@ -49,19 +64,11 @@ add_library(mendfs_flags INTERFACE)
 target_compile_options(mendfs_flags INTERFACE -Wall -Wextra -Wconversion -Wshadow -Wno-sign-conversion -Werror)
 # Messages name source files as the repository does.
 target_compile_options(mendfs_flags INTERFACE -fmacro-prefix-map=${PROJECT_SOURCE_DIR}/=)
-# g++ 12 sees ghosts in std::string and std::variant at -O2.
-target_compile_options(mendfs_flags INTERFACE
-  $<$<CXX_COMPILER_ID:GNU>:-Wno-restrict -Wno-maybe-uninitialized -Wno-mismatched-new-delete -Wno-array-bounds>
-  $<$<CXX_COMPILER_ID:GNU>:-Wno-stringop-overread -Wno-stringop-overflow>)
-# Later ones take a returned reference for dangling if any argument was a temporary, such as the key of a lookup.
-if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 13)
-  target_compile_options(mendfs_flags INTERFACE -Wno-dangling-reference)
-endif()
+# With optimization, g++ raises these falsely in std::variant, std::optional and std::vector.
+target_compile_options(mendfs_flags INTERFACE $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized -Wno-array-bounds>)
 if(MENDFS_SANITIZE)
   target_compile_options(mendfs_flags INTERFACE -fsanitize=${MENDFS_SANITIZE} -fno-omit-frame-pointer
     -fno-sanitize-recover=undefined)
-  # clang 14 cannot put the type of a coroutine before its code.
-  target_compile_options(mendfs_flags INTERFACE $<$<CXX_COMPILER_ID:Clang>:-fno-sanitize=function>)
   # Boost.Asio has fences, which g++'s TSan cannot follow; what is ours uses none.
   target_compile_options(mendfs_flags INTERFACE $<$<CXX_COMPILER_ID:GNU>:-Wno-tsan>)
   target_link_options(mendfs_flags INTERFACE -fsanitize=${MENDFS_SANITIZE})
@@ -190,7 +197,7 @@ target_sources(mendfs_gateway PRIVATE ${web_source})
 # Nobody waits for this code: it reads command lines, and prints what servers answer.
 foreach(library cli corrupt mend)
   target_compile_options(mendfs_${library} PRIVATE $<$<CONFIG:RelWithDebInfo>:-O1>)
-  # g++ 14 refuses headers that were precompiled with -O2.
+  # g++ refuses headers that were precompiled with -O2.
   set_target_properties(mendfs_${library} PROPERTIES DISABLE_PRECOMPILE_HEADERS ON)
 endforeach()
 
@@ -203,6 +210,7 @@ mendfs_program(gateway gateway mendfs_gateway mendfs_cli mendfs_posix)
 
 include(GNUInstallDirs)
 install(TARGETS metaserver dataserver fuseclient gateway corrupt mend RUNTIME)
+install(FILES ${private_libraries}/libstdc++.so.6 DESTINATION lib/mendfs)
 install(PROGRAMS packaging/mount.mendfs TYPE SBIN)
 install(PROGRAMS packaging/mount.mendfs TYPE SBIN RENAME mount.fuse.mendfs)  # mount -o remount asks for this one
 install(FILES packaging/mount.mendfs.8 DESTINATION ${CMAKE_INSTALL_MANDIR}/man8)

@@ -30,7 +30,7 @@ def compiler_flags(database: pathlib.Path) -> list[str]:
     for entry in json.loads(database.read_text()):
         words = shlex.split(entry["command"].replace("-isystem ", "-isystem"))
         flags.update((word, None) for word in words if word.startswith(("-D", "-I", "-isystem")))
-    return ["-std=c++20", *flags]
+    return ["-std=c++23", *flags]
 
 
 def batches(files: list[str], depth: int | None = None) -> Iterator[list[str]]:
@@ -61,7 +61,7 @@ def tidy(files: list[str], root: pathlib.Path) -> list[str]:
         with tempfile.NamedTemporaryFile("w", suffix=".cpp") as unit:
             unit.writelines(f'#include "{root / name}"  // NOLINT(bugprone-suspicious-include)\n' for name in batch)
             unit.flush()
-            lines = findings_of(["clang-tidy", "--quiet", f"--config-file={root / '.clang-tidy'}",
+            lines = findings_of(["clang-tidy-22", "--quiet", f"--config-file={root / '.clang-tidy'}",
                                  f"--header-filter=/({'|'.join(map(re.escape, batch))})$", unit.name, "--", *flags], root)
         return [line.removeprefix(f"{root}/") for line in lines if ": error: " in line] or lines
 

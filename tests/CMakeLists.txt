@@ -160,9 +160,11 @@ function(mendfs_scenarios folder)
     get_filename_component(name ${scenario} NAME_WE)
     string(REGEX REPLACE "_test$" "" name ${name})
     add_test(NAME ${folder}_${name} COMMAND ${Python3_EXECUTABLE} ${scenario})
-    # Each scenario of it has a limit of its own, which ends it more tidily.
+    # Each scenario of it has a limit of its own, which ends it more tidily. Some run a copy of a program from another
+    # folder, which would not find the private C++ library by itself.
     set_tests_properties(${folder}_${name} PROPERTIES TIMEOUT 3000 LABELS ${folder} SKIP_RETURN_CODE 77
-      ENVIRONMENT "MENDFS_BIN=$<TARGET_FILE_DIR:metaserver>;PYTHONDONTWRITEBYTECODE=1")
+      ENVIRONMENT "MENDFS_BIN=$<TARGET_FILE_DIR:metaserver>;PYTHONDONTWRITEBYTECODE=1"
+      ENVIRONMENT_MODIFICATION "LD_LIBRARY_PATH=path_list_prepend:${private_libraries}")
   endforeach()
 endfunction()
 if(TARGET metaserver AND TARGET dataserver AND TARGET fuseclient AND TARGET corrupt AND TARGET mend)

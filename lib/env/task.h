@@ -8,7 +8,7 @@
 //
 // An exception goes on to whoever awaits the task. One that reaches a Scope ends the process (see exceptions.h).
 //
-// Rules that keep this safe (g++ 12 has bugs around some of them); scripts/lint checks them, but for lifetimes:
+// Rules that keep this safe (GCC has miscompiled some of these); scripts/lint checks them, but for lifetimes:
 //   - parameters are values, or T& and pointers to what outlives the coroutine; never const T&, T&& or a view;
 //   - no coroutine lambdas with captures;
 //   - no aggregate {.member = ...} in a statement with `co_await`: it is a local with a name, moved in;

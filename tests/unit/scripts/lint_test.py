@@ -126,8 +126,8 @@ class Lint(unittest.TestCase):
         (self.root / "bin").mkdir()
         (self.root / "bin" / "git").symlink_to(shutil.which("git"))
         only_git = {**os.environ, "PATH": str(self.root / "bin")}
-        for check, tool in (("shell", "shellcheck"), ("tidy", "clang-tidy"), ("python", "mypy"), ("javascript", "tsc"),
-                            ("alerts", "promtool")):
+        for check, tool in (("shell", "shellcheck"), ("tidy", "clang-tidy-22"), ("python", "mypy"),
+                            ("javascript", "tsc"), ("javascript", "node"), ("alerts", "promtool")):
             self.assert_finds(check, f"{tool} is missing", env=only_git)
 
 
