@@ -104,7 +104,7 @@ Task<Result<Loss>> look_at_holder(Node& node, Range range, Slot holder) {
 bool has_consent(Node& node) {
   // The file may belong to root, so it is not opened.
   const Result<std::vector<DirectoryEntry>> entries = node.env.disk.list("");
-  return entries.ok() && std::ranges::count(*entries, kGiveBackName, &DirectoryEntry::name) > 0;
+  return entries.ok() && std::ranges::contains(*entries, kGiveBackName, &DirectoryEntry::name);
 }
 
 Task<Result<HandOver>> hand_over(Node& node, Range range) {

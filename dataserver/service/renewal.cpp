@@ -49,7 +49,7 @@ bool is_to_be_renewed(Disk& disk, const store::Superblock& superblock) {
   if (!has_left(superblock) || !superblock.ranges.empty()) return false;
   const Result<std::vector<DirectoryEntry>> entries = disk.list("");
   const std::string wish = store::renewal_name(superblock.generation);
-  return entries.ok() && std::ranges::count(*entries, wish, &DirectoryEntry::name) > 0;
+  return entries.ok() && std::ranges::contains(*entries, wish, &DirectoryEntry::name);
 }
 
 Task<Result<void>> empty_store(Env& env, Generation generation) {

@@ -67,7 +67,7 @@ Credentials::Credentials(const Caller& caller, Texts texts) : groups_{caller.gid
 }
 
 bool Credentials::is_in_group_or_capable(uid_t owner, gid_t group) const {
-  if (has_fsetid() || std::ranges::count(groups_, group) > 0) return true;
+  if (has_fsetid() || std::ranges::contains(groups_, group)) return true;
   return has_capability_ && is_id_mapped(uid_map_, owner) && is_id_mapped(gid_map_, group);
 }
 

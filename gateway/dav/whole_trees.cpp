@@ -211,7 +211,7 @@ bool is_shown(const protocol::Dentry& entry) {
 }
 
 Result<void> check_is_shown(const Path& path) {
-  if (std::ranges::count(path, s3::kUploadsFolder) == 0) return {};
+  if (!std::ranges::contains(path, s3::kUploadsFolder)) return {};
   return Error{ErrorCode::AccessDenied, fmt::format("the name {} is for unfinished uploads", s3::kUploadsFolder)};
 }
 

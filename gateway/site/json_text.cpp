@@ -30,7 +30,7 @@ class DepthCheck final : public nlohmann::json::json_sax_t {
 
 /// `label` is a JSON string, with its quotes.
 bool says(std::string_view label, std::string_view name) {
-  if (label.find('\\') == std::string_view::npos) return label.substr(1, label.size() - 2) == name;
+  if (!label.contains('\\')) return label.substr(1, label.size() - 2) == name;
   return nlohmann::json::parse(label, nullptr, false) == name;
 }
 
@@ -39,7 +39,7 @@ bool says(std::string_view label, std::string_view name) {
 bool is_json(std::string_view text) {
   DepthCheck check;
   // The parser would take a NUL for the end.
-  return text.find('\0') == std::string_view::npos && nlohmann::json::sax_parse(text, &check);
+  return !text.contains('\0') && nlohmann::json::sax_parse(text, &check);
 }
 
 std::optional<std::string_view> json_of_member(std::string_view object, std::string_view name) {

@@ -20,7 +20,7 @@ void hide_reason(std::string& reason) {
 }
 
 /// Paths may contain spaces, so a path cannot be cut out of a sentence: the whole sentence has to go.
-bool may_name_a_path(const std::string& sentence) { return sentence.find('/') != std::string::npos; }
+bool may_name_a_path(const std::string& sentence) { return sentence.contains('/'); }
 
 void hide_in_title(std::string& title) {
   if (may_name_a_path(title)) title = "A folder needs an administrator's attention";

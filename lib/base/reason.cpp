@@ -5,7 +5,7 @@ namespace {
 
 /// Programs of 1.0.0 also look for these words in what we send, so our servers must keep them.
 Reason reason_of_old_sentence(std::string_view sentence) {
-  const auto has = [sentence](std::string_view words) { return sentence.find(words) != std::string_view::npos; };
+  const auto has = [sentence](std::string_view words) { return sentence.contains(words); };
   if (sentence.starts_with("there is no method '")) return Reason::NoSuchMethod;
   if (has("those who have the filesystem's key")) return Reason::NoRights;
   if (has("it wants the filesystem's key")) return Reason::NoKey;

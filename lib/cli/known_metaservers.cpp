@@ -37,7 +37,7 @@ void append_unknown(const std::string& file, const KnownMetaservers& known, cons
   if (more.empty()) return;
   const std::string content = content_of_file(file);
   // Lines cannot simply be added to UTF-16.
-  if (content.find('\0') != std::string::npos) return;
+  if (content.contains('\0')) return;
   std::ofstream(file, std::ios::app) << (content.empty() || content.ends_with('\n') ? "" : "\n") + more;
 }
 

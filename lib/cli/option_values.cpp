@@ -34,7 +34,7 @@ void collect_placeholders(const CLI::App& app, std::multimap<std::string, std::s
 /// A single letter is not taken for a unit, since it may well be the name of a folder or a snapshot.
 bool continues_value(const std::string& placeholder, const std::string& value, const std::string& next) {
   const std::string both = value + " " + next;
-  if (placeholder == "DATE") return next.find(':') != std::string::npos && parse_date_time(both).ok();
+  if (placeholder == "DATE") return next.contains(':') && parse_date_time(both).ok();
   if (next.size() < 2 || !is_word_of_letters(next)) return false;
   return (placeholder == "TIME" && parse_duration(both).ok()) || (placeholder == "SIZE" && parse_byte_size(both).ok());
 }
@@ -59,7 +59,7 @@ void read_counts_as_decimal(CLI::App& app) {
     return is_word_of_letters(text) ? std::string() : replace_with_number(text, parse_count(text));
   };
   for (CLI::Option* option : app.get_options())
-    if (option->get_items_expected_max() > 0 && std::ranges::count(kCountPlaceholders, placeholder_of(*option)) > 0)
+    if (option->get_items_expected_max() > 0 && std::ranges::contains(kCountPlaceholders, placeholder_of(*option)))
       option->transform(CLI::Validator(to_decimal, ""));
   for (CLI::App* command : app.get_subcommands({})) read_counts_as_decimal(*command);
 }

@@ -76,7 +76,7 @@ std::string without_separators(std::string_view text) {
 std::optional<double> seconds_in_unit(std::string_view name) {
   const std::string lower = in_lower_case(name);
   for (const DurationUnit& unit : kDurationUnits)
-    if (!lower.empty() && std::ranges::count(unit.names, lower) > 0) return unit.seconds;
+    if (!lower.empty() && std::ranges::contains(unit.names, lower)) return unit.seconds;
   return std::nullopt;
 }
 

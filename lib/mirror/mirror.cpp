@@ -69,7 +69,7 @@ class SourceEnd {
     std::size_t spared_count = reports_.empty() ? kBasesKept : 0;
     for (const Snapshot& one : own_) {
       const bool is_own = one.name.starts_with(kMirrorPrefix) && one.name.ends_with(suffix()) && !one.arrival;
-      if (!is_own || one.is_inherited || std::ranges::count(kept, one.key) > 0) continue;
+      if (!is_own || one.is_inherited || std::ranges::contains(kept, one.key)) continue;
       if (spared_count > 0)
         --spared_count;
       else

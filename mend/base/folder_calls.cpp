@@ -70,7 +70,7 @@ std::string* destination_in(protocol::FolderOperation& operation) {
 Result<void> begin_path_at(const std::filesystem::path& top, std::string& path) {
   MENDFS_TRY(const std::filesystem::path whole, resolved_path(path));
   const Result<std::vector<std::filesystem::path>> tops = tops_for(whole);
-  if (!tops.ok() || std::ranges::count(*tops, top) == 0)
+  if (!tops.ok() || !std::ranges::contains(*tops, top))
     return Error{ErrorCode::InvalidArgument, "--to must name a folder in the same mount"};
   path = whole.lexically_relative(top).string();
   return {};

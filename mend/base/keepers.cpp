@@ -47,7 +47,7 @@ std::vector<HostMount> mounts_of_this_host() {
   std::ifstream table("/proc/self/mountinfo");
   for (std::string line; std::getline(table, line);) {
     const std::size_t user = line.rfind(kUser);
-    if (line.find(" - fuse.mendfs ") == std::string::npos || user == std::string::npos) continue;
+    if (!line.contains(" - fuse.mendfs ") || user == std::string::npos) continue;
     std::array<std::string, 5> fields;
     std::istringstream words(line);
     for (std::string& field : fields) std::getline(words, field, ' ');

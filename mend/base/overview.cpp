@@ -145,7 +145,7 @@ void add_overview(CLI::App& app) {
   for (CLI::App* command : commands_below(app)) {
     attach_examples(*command, "mend " + command->get_name());
     for (const CommandHeading& heading : kCommandHeadings)
-      if (std::ranges::count(heading.commands, command->get_name()) > 0) command->group(heading.title);
+      if (std::ranges::contains(heading.commands, command->get_name())) command->group(heading.title);
   }
   app.footer(
       "\"mend COMMAND --help\" explains a command. Durations are written like 90min, 30d or \"1 year\", sizes like "

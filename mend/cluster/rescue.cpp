@@ -46,7 +46,7 @@ Task<std::vector<Address>> find_unasked_members(Servers* servers, std::vector<Ad
     const Result<std::vector<Address>> named = parse_addresses(told->membership->metaservers);
     if (!named.ok()) continue;
     for (const Address& member : *named)
-      if (std::ranges::count(members, member) == 0) members.push_back(member);
+      if (!std::ranges::contains(members, member)) members.push_back(member);
   }
   std::vector<Task<Result<rpc::Value>>> questions;
   for (const Address& member : members) questions.push_back(servers->glance_at(member, "meta.members"));

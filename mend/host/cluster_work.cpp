@@ -296,7 +296,7 @@ Task<void> ask_other_metaservers(Servers* servers, ClusterView* view, std::strin
     if (member == view->members.end()) continue;
     member->answers =
         group.ok() ? may_have_metadata(*group, view->filesystem) : told[2 * i].reason() == Reason::WrongKey;
-    if (!group.ok() && std::ranges::count(view->unasked, others[i]) == 0) view->unasked.push_back(others[i]);
+    if (!group.ok() && !std::ranges::contains(view->unasked, others[i])) view->unasked.push_back(others[i]);
   }
 }
 

@@ -64,7 +64,7 @@ class Doorbell final : public ConnectionHandler {
 /// joined.
 Task<Result<void>> check_reached(Servers* servers, Network* network, Address address) {
   Doorbell bell;
-  const Address everywhere{address.host.find(':') == std::string::npos ? "0.0.0.0" : "::", address.port};
+  const Address everywhere{address.host.contains(':') ? "::" : "0.0.0.0", address.port};
   MENDFS_CO_TRY(const std::unique_ptr<Listener> listener, network->listen(everywhere, bell));
   std::vector<rpc::Value> parameters{to_string(address)};
   const Result<rpc::Value> answer = co_await servers->change("ring.announce", std::move(parameters));

@@ -121,7 +121,7 @@ std::string find_store(const HostFacts& host) {
 bool has_line_with(const char* file, std::string_view text) {
   std::ifstream table(file);
   for (std::string line; std::getline(table, line);)
-    if (line.find(text) != std::string::npos) return true;
+    if (line.contains(text)) return true;
   return false;
 }
 
@@ -217,7 +217,7 @@ Result<std::optional<StoreFacts>> look_at_store(const std::string& folder) {
                                   .metaservers = metaservers.ok() ? *metaservers : std::vector<Address>(),
                                   .epoch = found->metadata_epoch,
                                   .renewal_file = folder + "/" + renewal,
-                                  .is_renewing = std::ranges::count(names, renewal) > 0});
+                                  .is_renewing = std::ranges::contains(names, renewal)});
 }
 
 Result<HostFacts> look_at_host(const std::string& address, const std::vector<std::string>& disks) {

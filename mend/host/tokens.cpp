@@ -171,7 +171,7 @@ Task<Result<Address>> find_token_server(Servers* servers, const ClusterView* vie
   MENDFS_CO_TRY(const std::vector<HostDisk> disks, read_disks());
   std::vector<Address> candidates;
   for (const ClusterView::Dataserver& server : view->dataservers)
-    if (std::ranges::count(disks, server.address, &HostDisk::address) > 0) candidates.push_back(server.address);
+    if (std::ranges::contains(disks, server.address, &HostDisk::address)) candidates.push_back(server.address);
   // There are no candidates if the servers were set up by hand.
   if (candidates.empty())
     for (const ClusterView::Dataserver& server : view->dataservers) candidates.push_back(server.address);

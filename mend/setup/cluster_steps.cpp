@@ -347,7 +347,7 @@ bool are_copies_missing(const answers::ClusterStatus& status) {
 bool needs_recovery(const ClusterView& view) {
   const auto count = static_cast<std::size_t>(std::ranges::count_if(view.members, &ClusterView::Metaserver::answers));
   const auto may_vote = [&](const ClusterView::Metaserver& member) {
-    return member.answers || std::ranges::count(view.unasked, member.address) > 0;
+    return member.answers || std::ranges::contains(view.unasked, member.address);
   };
   return count > 0 && view.restoring_host.empty() &&
          2 * static_cast<std::size_t>(std::ranges::count_if(view.members, may_vote)) <= view.members.size();

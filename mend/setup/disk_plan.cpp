@@ -78,7 +78,7 @@ Result<void> check_silent(const HostFacts& host, const ClusterView& cluster) {
                       as_one_line(host.name))};
     for (const DiskFacts& disk : host.named)
       if (disk.store && disk.store->slot == server.slot &&
-          std::ranges::count(host.disks, HostDisk{server.address, disk.folder}) == 0)
+          !std::ranges::contains(host.disks, HostDisk{server.address, disk.folder}))
         return Error{
             ErrorCode::Busy,
             fmt::format("{} has a store of dataserver {}, which runs at {} with another one: leave it out, and "
@@ -159,7 +159,7 @@ class DiskPlanner {
 
   Result<void> retire() {
     for (const HostDisk& disk : host_.disks) {
-      if (std::ranges::count(plan.disks, disk) > 0) continue;
+      if (std::ranges::contains(plan.disks, disk)) continue;
       const bool runs = host_.busy_ports.contains(disk.address.port);
       const bool is_member = cluster_.filesystem.empty() || cluster_.find(disk.address) != nullptr;
       const bool is_elsewhere =
@@ -190,7 +190,7 @@ class DiskPlanner {
   Result<void> check_ports() const {
     for (const HostDisk& disk : plan.disks)
       if (host_.busy_ports.contains(disk.address.port) &&
-          std::ranges::count(host_.disks, disk.address, &HostDisk::address) == 0)
+          !std::ranges::contains(host_.disks, disk.address, &HostDisk::address))
         return refusal("another program listens on port {}, which the dataserver of {} had: stop it", disk.address.port,
                        disk.folder);
     return {};
@@ -223,9 +223,7 @@ class DiskPlanner {
   }
 
  private:
-  bool is_given(const Address& address) const {
-    return std::ranges::count(plan.disks, address, &HostDisk::address) > 0;
-  }
+  bool is_given(const Address& address) const { return std::ranges::contains(plan.disks, address, &HostDisk::address); }
 
   bool is_missing(const ClusterView::Dataserver& server) const {
     const auto has_it = [&](const DiskFacts& disk) { return disk.store && disk.store->slot == server.slot; };
@@ -275,7 +273,7 @@ bool has_served(const HostFacts& host, const ClusterView& cluster) {
     return disk.store && disk.store->filesystem == cluster.filesystem;
   };
   return std::ranges::any_of(host.named, is_of_it) ||
-         (!host.named.empty() && std::ranges::count(cluster.hosts(), host.name) > 0);
+         (!host.named.empty() && std::ranges::contains(cluster.hosts(), host.name));
 }
 
 }  // namespace mendfs::mend

@@ -30,7 +30,7 @@ std::string value_behind(std::string_view line, std::size_t equals) {
 /// Returns the lines without their ends. A file in UTF-16 loses its comments.
 std::vector<std::string> lines_to_edit(std::string_view file) {
   std::vector<std::string> lines;
-  if (file.find('\0') != std::string_view::npos) {
+  if (file.contains('\0')) {
     for (TextLine& line : content_lines(file)) lines.push_back(std::move(line.text));
     return lines;
   }

@@ -121,7 +121,7 @@ class Planner {
   bool has_outdated_metastore() const {
     if (!cluster_.is_served() || !host_.has_metadata || cluster_.has_member_on(host_.name)) return false;
     return !host_.busy_ports.contains(kMetaserverPort) ||
-           std::ranges::count(cluster_.outdated, host_.name, &Address::host) > 0;
+           std::ranges::contains(cluster_.outdated, host_.name, &Address::host);
   }
 
   Result<void> renew_metastore() {
@@ -141,7 +141,7 @@ class Planner {
   }
 
   void write_settings(const std::string& metaservers, bool joins) {
-    const std::string everywhere = in_quotes(host_.name.find(':') == std::string::npos ? "0.0.0.0" : "::");
+    const std::string everywhere = in_quotes(host_.name.contains(':') ? "::" : "0.0.0.0");
     const auto listening = [&](const std::string& settings) {
       return setting_in(settings, "listen") ? settings : with_setting(settings, "listen", everywhere);
     };
@@ -164,7 +164,7 @@ class Planner {
 
   void add_disks(const DiskPlan& disks) {
     plan.disks = disks.disks;
-    const auto is_new = [&](const HostDisk& disk) { return std::ranges::count(host_.disks, disk) == 0; };
+    const auto is_new = [&](const HostDisk& disk) { return !std::ranges::contains(host_.disks, disk); };
     for (std::size_t i = 0; i < plan.disks.size(); ++i) {
       const DiskFacts& disk = host_.named[i];
       const bool is_exchanged = disk.state == DiskFacts::State::Empty && disk.device != host_.system_device;
@@ -187,7 +187,7 @@ class Planner {
 
   void add_services() {
     const std::string& programs = host_.programs;
-    if (!host_.busy_ports.contains(kMetaserverPort) || std::ranges::count(plan.stopped, kMetaserverService) > 0)
+    if (!host_.busy_ports.contains(kMetaserverPort) || std::ranges::contains(plan.stopped, kMetaserverService))
       plan.servers.push_back({kMetaserverService, {programs + "/metaserver", "--config", kMetaserverSettings}});
     for (const HostDisk& disk : plan.disks)
       if (!is_running(disk))
@@ -200,7 +200,7 @@ class Planner {
 
   /// A service that the plan stops does not count.
   bool is_running(const HostDisk& disk) const {
-    return host_.busy_ports.contains(disk.address.port) && std::ranges::count(host_.disks, disk) > 0;
+    return host_.busy_ports.contains(disk.address.port) && std::ranges::contains(host_.disks, disk);
   }
 
   const HostFacts& host_;

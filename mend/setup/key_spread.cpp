@@ -12,7 +12,7 @@ namespace mendfs::mend {
 namespace {
 
 void name_once(std::vector<std::string>& hosts, const std::string& host) {
-  if (std::ranges::count(hosts, host) == 0) hosts.push_back(host);
+  if (!std::ranges::contains(hosts, host)) hosts.push_back(host);
 }
 
 /// Returns the "HOST:PID" of "HOST:PID:WHERE", or an empty text for a session that a metaserver has with itself.
@@ -40,7 +40,7 @@ std::string KeySpread::who_lacks() const {
 std::vector<std::string> KeySpread::unconfirmed(const std::vector<Address>& servers) const {
   std::vector<std::string> hosts;
   for (const Address& server : servers)
-    if (std::ranges::count(ended, server) == 0) name_once(hosts, server.host);
+    if (!std::ranges::contains(ended, server)) name_once(hosts, server.host);
   return hosts;
 }
 
@@ -98,7 +98,7 @@ Result<void> check_finish(const KeySpread& spread, const ClusterView& view, bool
   for (const ClusterView::Metaserver& member : view.members) {
     if (!member.votes) continue;
     ++voter_count;
-    if (std::ranges::count(spread.ready, member.address) == 0) left_out.push_back(member.address);
+    if (!std::ranges::contains(spread.ready, member.address)) left_out.push_back(member.address);
   }
   // Making a token and joining both need a leader, so nobody could be let in again.
   if (2 * left_out.size() < voter_count) return {};

@@ -32,7 +32,7 @@ struct MirrorOptions : TransferOptions {
   bool is_push = false;
 
   std::string other_text() const {
-    return (other.host.find(':') == std::string::npos ? other.host : "[" + other.host + "]") + ":" + other.path;
+    return (other.host.contains(':') ? "[" + other.host + "]" : other.host) + ":" + other.path;
   }
   std::string source_text() const { return is_push ? path : other_text(); }
   std::string target_text() const { return is_push ? other_text() : path; }
@@ -71,7 +71,7 @@ std::vector<std::string> timer_command(const Choice& choice, const MirrorOptions
   if (wishes.verify) words.emplace_back("--verify");
   if (!choice.key_file.empty()) words.insert(words.end(), {"--key", choice.key_file});
   // The host's own list follows the metaservers when they change.
-  const auto is_known = [&](const Address& one) { return std::ranges::count(choice.clues.known, one) > 0; };
+  const auto is_known = [&](const Address& one) { return std::ranges::contains(choice.clues.known, one); };
   if (std::ranges::none_of(choice.metaservers, is_known))
     words.insert(words.end(), {"--metaserver", to_string(choice.metaservers)});
   words.insert(words.end(), {"--", options.source_text(), options.target_text()});

@@ -18,7 +18,7 @@ constexpr std::size_t kGatewayUrlSizeMax = 1024;
 int rank_of_url(const std::string& url) {
   if (url.empty()) return 0;
   for (const char* loopback : {"//127.", "//localhost:", "//[::1]"})
-    if (url.find(loopback) != std::string::npos) return 1;
+    if (url.contains(loopback)) return 1;
   return url.starts_with("https:") ? 3 : 2;
 }
 

@@ -35,7 +35,7 @@ std::uint32_t bucket_depth(const protocol::UserRecord& user, const protocol::Sha
 
 bool is_in_buckets_of(const protocol::UserRecord& user, const protocol::ShareRecord& share) {
   const std::uint32_t depth = bucket_depth(user, share);
-  return depth != 0 && std::ranges::count(user.buckets, protocol::split_path(share.path)[depth - 1]) > 0;
+  return depth != 0 && std::ranges::contains(user.buckets, protocol::split_path(share.path)[depth - 1]);
 }
 
 /// Homes can lie in one another. The innermost one counts.
@@ -68,7 +68,7 @@ Result<protocol::ShareRecord> plan_share(Namespace& names, const ShareWish& wish
   MENDFS_TRY(protocol::UserTable table, names.users(""));
   std::vector<protocol::UserRecord>& users = *table.users;
   const std::vector<std::string> path = protocol::split_path(wish.path);
-  if (std::ranges::count(path, ".s3-uploads") > 0)
+  if (std::ranges::contains(path, ".s3-uploads"))
     return Error{ErrorCode::InvalidArgument, "unfinished uploads cannot be shared"};
   protocol::ShareRecord share;
   share.id = wish.token.substr(0, protocol::kShareIdSize);

@@ -32,7 +32,7 @@ std::size_t most_on_one_host(const std::vector<std::string>& hosts) {
 /// Goes by the names that fuseclient and gateway give themselves.
 const char* kind_of_client(const std::string& name) {
   if (answers::is_mount(name)) return "mount";
-  return name.find(":gateway on ") != std::string::npos ? "gateway" : "client";
+  return name.contains(":gateway on ") ? "gateway" : "client";
 }
 
 std::set<std::string> old_clients(const std::vector<Participant>& participants, Level level) {

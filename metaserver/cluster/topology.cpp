@@ -81,7 +81,7 @@ Crowding Topology::least_crowding(std::uint32_t copy_count, const std::vector<Sl
   while (chosen.size() < std::min<std::size_t>(copy_count, among.size())) {
     std::optional<std::pair<Crowding, Slot>> best;
     for (const Slot slot : among) {
-      if (std::ranges::count(chosen, slot) > 0) continue;
+      if (std::ranges::contains(chosen, slot)) continue;
       chosen.push_back(slot);
       const std::pair with_it(crowding(chosen), slot);
       chosen.pop_back();

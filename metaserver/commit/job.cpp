@@ -21,7 +21,7 @@ void Progress::add(const Result<bool>& piece) {
     return;
   }
   const std::string& reason = piece.error().message;
-  if (waits_for.size() < kJobReasonsSizeMax && waits_for.find(reason) == std::string::npos)
+  if (waits_for.size() < kJobReasonsSizeMax && !waits_for.contains(reason))
     waits_for += (waits_for.empty() ? "" : "; ") + reason;
 }
 

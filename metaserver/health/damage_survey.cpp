@@ -52,7 +52,7 @@ struct DamageSurvey::Doubt {
   void hear(std::vector<protocol::CheckedPart> answers) {
     BlockIndex next = part.blocks.first;
     for (const std::vector<protocol::CheckedRun>& copies : protocol::side_by_side(std::move(answers))) {
-      const bool is_bad = std::ranges::count(copies, protocol::BlockState::Bad, &protocol::CheckedRun::state) > 0;
+      const bool is_bad = std::ranges::contains(copies, protocol::BlockState::Bad, &protocol::CheckedRun::state);
       has_bad_copy |= is_bad;
       // Beyond the end only a damaged copy shows that a block was written.
       if (next < file_end || is_bad) is_unreadable = is_unreadable || !is_readable(copies);

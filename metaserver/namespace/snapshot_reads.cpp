@@ -42,12 +42,12 @@ Result<InodeNumber> origin_in(State& state, SnapshotId id, InodeNumber directory
   if (folder.former.empty()) return directory;
   MENDFS_TRY(const Cover cover, cover_of_directory(state, directory, id));
   MENDFS_TRY(const std::vector<SnapshotId> own, snapshots_in(state, cover));
-  if (std::ranges::count(own, id) > 0) return directory;
+  if (std::ranges::contains(own, id)) return directory;
   for (const InodeNumber former : folder.former) {
     MENDFS_TRY(const std::optional<SavedRecord> saved, find_saved(state, keys::inode(former), id));
     if (!saved) continue;
     MENDFS_TRY(const std::vector<SnapshotId> ids, snapshots_in(state, saved->cover));
-    if (std::ranges::count(ids, id) > 0) return former;
+    if (std::ranges::contains(ids, id)) return former;
   }
   return directory;
 }

@@ -22,7 +22,7 @@ std::vector<Slot> leavers_of(const HolderList& list, const RingState& ring, cons
     } else if (places < list.copy_count) {
       const SlotView& view = watch.view(slot);
       const auto is_it = [&](const protocol::RangeProgress& held) { return held.range == list.range; };
-      const bool had_it = !view.last || std::ranges::count(view.last->left, list.range) > 0 ||
+      const bool had_it = !view.last || std::ranges::contains(view.last->left, list.range) ||
                           std::ranges::any_of(view.last->ranges, is_it);
       if (!had_it) continue;
       leavers.push_back(slot);

@@ -208,7 +208,7 @@ bool PoolDesign::shrink() {
 }
 
 SetPool PoolDesign::pool() const {
-  const auto has = [this](Flaw flaw) { return std::ranges::count(rings_, flaw, &Ring::flaw) > 0; };
+  const auto has = [this](Flaw flaw) { return std::ranges::contains(rings_, flaw, &Ring::flaw); };
   Filling filling = fill(Flaw::Misshapen);
   for (const Flaw flaw : {Flaw::None, Flaw::Grown, Flaw::Blocked}) {
     const auto is_worse = [&](const Ring& ring) { return ring.flaw > flaw && ring.flaw != Flaw::Crowded; };

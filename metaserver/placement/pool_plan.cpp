@@ -212,7 +212,7 @@ std::vector<Redundancy> PoolState::settings() const {
   std::vector<Redundancy> found;
   for (const auto& [record, use] : rings) {
     const bool is_set = use ? use->directories > 0 : record.takes_files();
-    if (is_set && std::ranges::count(found, record.setting()) == 0) found.push_back(record.setting());
+    if (is_set && !std::ranges::contains(found, record.setting())) found.push_back(record.setting());
   }
   return found;
 }
@@ -294,7 +294,7 @@ std::vector<Command::Body> PoolPlan::next(const PoolState& state, const RingStat
         commands.emplace_back(std::move(pool));
     }
     for (const PoolRecord& pool : state.pools)
-      if (state.is_counted() && std::ranges::count(settings, pool.setting) == 0)
+      if (state.is_counted() && !std::ranges::contains(settings, pool.setting))
         commands.emplace_back(SetPool{.setting = pool.setting, .kept = {}, .added = {}});
     settled_ = commands.empty() ? std::move(digest) : std::vector<std::uint64_t>();
   }

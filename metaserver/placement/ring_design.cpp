@@ -185,7 +185,7 @@ Slot RingDesign::next_holder(Draft& draft) const {
   };
   std::optional<decltype(rank(0))> best;
   for (const Slot slot : servers_) {
-    if (std::ranges::count(draft.column, slot) > 0) continue;
+    if (std::ranges::contains(draft.column, slot)) continue;
     const auto found = rank(slot);
     if (!best || found < *best) best = found;
   }

@@ -84,7 +84,7 @@ bool is_handed_down(const Cut& cut, const protocol::Attributes& old, const proto
     if (layer.limit <= cut.size) break;
     const auto before = std::ranges::find(old.below, layer.number, &Layer::number);
     if (before != old.below.end() && (before->cuts.number() >= cut.number || is_cut_of_merge(cut, old, layer.number)) &&
-        std::ranges::count(layer.cuts.cuts(), cut) > 0)
+        std::ranges::contains(layer.cuts.cuts(), cut))
       return true;
   }
   return false;
@@ -107,8 +107,8 @@ std::uint64_t least_size_of(const protocol::Attributes& old, const Stack& before
   if (top != before.begin() && merged && merged->number > top->cuts.number()) {
     rare_branch<"restore: a top was merged down after the checkpoint">();
     // A merge cuts at a limit. Once the file has the number as its top, each cut is at its size.
-    const bool is_limit = std::ranges::count(before, merged->size, &Layer::limit) > 0 ||
-                          std::ranges::count(old.below, merged->size, &Layer::limit) > 0;
+    const bool is_limit = std::ranges::contains(before, merged->size, &Layer::limit) ||
+                          std::ranges::contains(old.below, merged->size, &Layer::limit);
     size = now.cuts.is_sealed() && is_limit ? std::max(size, merged->size) : merged->size;
   }
   // A layer with a new cut and no seal has become the top again, although nobody has recorded that yet.

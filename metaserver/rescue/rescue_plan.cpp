@@ -20,7 +20,7 @@ std::set<Slot> choose_rescue_disks(std::vector<RescueCandidate> candidates, std:
   const auto merit = [&](const RescueCandidate& one) {
     const auto shares_host = [&](const RescueCandidate& other) { return one.location->is_same_host(*other.location); };
     return std::tuple(std::ranges::none_of(chosen, shares_host), chosen.empty() && is_safe(one), one.has, is_safe(one),
-                      std::ranges::count(chosen, one.disk_id, &RescueCandidate::disk_id) == 0, one.free_bytes);
+                      !std::ranges::contains(chosen, one.disk_id, &RescueCandidate::disk_id), one.free_bytes);
   };
   std::set<Slot> slots;
   while (slots.size() < kRescueCopyCount && !candidates.empty()) {

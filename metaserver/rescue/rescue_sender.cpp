@@ -88,7 +88,7 @@ std::optional<protocol::RescueCopy> RescueSender::find(std::uint64_t id) const {
   return found == copies_.end() ? std::nullopt : std::optional(*found);
 }
 
-bool RescueSender::is_ours(const protocol::RescueCopy& copy) const { return std::ranges::count(ours_, copy.id) > 0; }
+bool RescueSender::is_ours(const protocol::RescueCopy& copy) const { return std::ranges::contains(ours_, copy.id); }
 
 bool RescueSender::can_continue(const protocol::RescueCopy& copy) const {
   return is_ours(copy) && !copy.is_damaged && copy.end.index >= leading_.member.tail().base();

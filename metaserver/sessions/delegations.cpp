@@ -81,7 +81,7 @@ Task<Result<void>> Delegations::until_reported(std::vector<InodeNumber> inodes, 
 Task<void> Delegations::until_closes_are_known(InodeNumber inode, SessionId asking) {
   const Result<std::vector<SessionId>> all = leading_.names.writers(inode);
   // Two mounts that both write the file would wait for each other, as neither reports it during its own open.
-  if (!all.ok() || std::ranges::count(*all, asking) > 0 || leading_.read_only.is_on()) co_return;
+  if (!all.ok() || std::ranges::contains(*all, asking) || leading_.read_only.is_on()) co_return;
   std::vector<SessionId> writers = *all;
   for (const Time deadline = leading_.loop.now() + kCloseWaitMax; !writers.empty() && leading_.loop.now() < deadline;) {
     for (const SessionId& writer : writers) leading_.feed.recall(writer, {inode, Right::Size});

@@ -53,7 +53,7 @@ protocol::CheckedRun as_compared(const BlockRun& blocks, protocol::BlockState st
 }
 
 bool is_unknown(const protocol::CheckedPart& part) {
-  return std::ranges::count(part.runs, protocol::BlockState::Unknown, &protocol::CheckedRun::state) > 0;
+  return std::ranges::contains(part.runs, protocol::BlockState::Unknown, &protocol::CheckedRun::state);
 }
 
 Error being_rebuilt() { return {ErrorCode::Unavailable, "a replica is being rebuilt"}; }
@@ -131,7 +131,7 @@ Result<void> LayerMerger::check(const Job& job) const {
   if (!node_.is_complete(range_)) return being_rebuilt();
   // Only this file waits for its last piece. The drops of other files may be what gives a holder room for that piece.
   for (std::uint32_t layer = 0; layer < job.layers.layer_count(); ++layer)
-    if (std::ranges::count(under_way_, job.layers.number_of(layer), &UnderWay::value_type::second) > 0)
+    if (std::ranges::contains(under_way_, job.layers.number_of(layer), &UnderWay::value_type::second))
       return Error{ErrorCode::Unavailable, "the last piece has not reached all replicas"};
   MENDFS_TRY_VOID(node_.admit_cuts(job.layers));
   // In a layer that was declared lost, an absent block reads as lost.

@@ -49,9 +49,7 @@ void Call::add_user(Document& document, const char* name) const {
   document.open(name).add("ID", account.name).add("DisplayName", account.name).close();
 }
 
-std::string in_quotes(const std::string& etag) {
-  return etag == "*" || etag.find('"') != std::string::npos ? etag : '"' + etag + '"';
-}
+std::string in_quotes(const std::string& etag) { return etag == "*" || etag.contains('"') ? etag : '"' + etag + '"'; }
 
 void add_checksum_fields(std::vector<Field>& fields, const Checksum& checksum) {
   if (!checksum.algorithm || checksum.value.empty()) return;

@@ -152,7 +152,7 @@ Result<std::vector<ListedPart>> parse_part_list(std::string_view xml) {
 Result<Deletions> parse_deletions(std::string_view xml) {
   Result<XmlElement> parsed = root_of(xml, "Delete");
   // Clients write any key into the XML, also one that XML cannot hold.
-  const bool is_encoded = !parsed && xml.find("<![CDATA[") == std::string_view::npos;
+  const bool is_encoded = !parsed && !xml.contains("<![CDATA[");
   if (is_encoded) parsed = root_of(with_forbidden_encoded(xml), "Delete");
   MENDFS_TRY(const XmlElement root, std::move(parsed));
   Deletions deletions;

@@ -27,7 +27,7 @@ constexpr std::string_view kKnownFields =
     " tagging-directive=replace te trailer user-agent ";
 
 bool is_known_field(const std::string& word) {
-  return word.find(' ') == std::string::npos && kKnownFields.find(" " + word + " ") != std::string_view::npos;
+  return !word.contains(' ') && kKnownFields.find(" " + word + " ") != std::string_view::npos;
 }
 
 bool is_checksum_of_nothing(const std::string& name, const std::string& value) {

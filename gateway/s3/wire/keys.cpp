@@ -81,7 +81,7 @@ Result<void> check_new_bucket_name(std::string_view name) {
   const bool has_size = name.size() >= 3 && name.size() <= 63;
   const auto is_mark = [](char c) { return c == '.' || c == '-'; };
   if (has_size && has_only(name, "abcdefghijklmnopqrstuvwxyz0123456789.-") && !is_mark(name.front()) &&
-      !is_mark(name.back()) && name.find("..") == std::string_view::npos)
+      !is_mark(name.back()) && !name.contains(".."))
     return {};
   return fault(kInvalidBucketName,
                "a bucket's name has 3 to 63 small letters and digits, with dots and dashes among them");

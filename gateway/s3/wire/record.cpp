@@ -94,7 +94,7 @@ Record read_record(std::string_view text, const std::string& content, bool is_em
   record.size = number_of(fields["size"]);
   const bool is_changed = is_rewritten(fields["content"], content);
   // A new leader raises the change number of a file that was open for writing.
-  const bool is_still_empty = is_changed && is_empty && std::ranges::count(kEtagsOfNoBytes, fields["etag"]) > 0;
+  const bool is_still_empty = is_changed && is_empty && std::ranges::contains(kEtagsOfNoBytes, fields["etag"]);
   if (fields["content"] != content && !is_still_empty) {
     // It has the mode and the owner too, which mc is to restore from a snapshot. A copy may have other bytes by now.
     if (is_changed || !is_of_snapshot(content)) record.metadata.erase("x-amz-meta-mc-attrs");

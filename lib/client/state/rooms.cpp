@@ -116,7 +116,7 @@ bool Rooms::admit(const File& file, std::uint64_t more) {
   for (const InodeNumber directory : own->second.directories) {
     std::uint64_t left = rooms_[directory].bytes;
     for (const File& other : others)
-      if (std::ranges::count(files_.at(other->inode).directories, directory) > 0)
+      if (std::ranges::contains(files_.at(other->inode).directories, directory))
         left -= std::min(left, uncounted(other));
     if (more > left) return false;
   }

@@ -45,7 +45,7 @@ bool has_progress_note(const SeenFile& folder) {
 
 bool is_partly_received(const SeenFile& folder) {
   return has_progress_note(folder) &&
-         std::ranges::count(folder.xattrs, protocol::kArrivalName, &protocol::Xattr::name) == 0;
+         !std::ranges::contains(folder.xattrs, protocol::kArrivalName, &protocol::Xattr::name);
 }
 
 FileState state_of(const SeenFile& file) {
@@ -216,7 +216,7 @@ Task<Result<std::vector<std::string>>> Folder::folders_with_snapshots() {
   MENDFS_CO_TRY(const std::vector<SnapshotInfo> listed, co_await list());
   std::vector<std::string> paths;
   for (const SnapshotInfo& info : listed)
-    if (!info.path.empty() && std::ranges::count(paths, info.path) == 0) paths.push_back(info.path);
+    if (!info.path.empty() && !std::ranges::contains(paths, info.path)) paths.push_back(info.path);
   co_return paths;
 }
 

@@ -70,12 +70,12 @@ Task<Result<void>> set_state(client::Filesystem& files, InodeNumber inode, FileS
     rest.atime = rest.mtime = std::nullopt;
   }
   for (const protocol::Xattr& old : present.xattrs) {
-    if (std::ranges::count(wanted.xattrs, old) > 0) continue;
+    if (std::ranges::contains(wanted.xattrs, old)) continue;
     const Result<void> removed = co_await files.remove_xattr(inode, old.name);
     if (!removed.ok() && removed.code() != ErrorCode::NoAttribute) co_return removed;
   }
   for (protocol::Xattr& xattr : wanted.xattrs) {
-    if (std::ranges::count(present.xattrs, xattr) > 0) continue;
+    if (std::ranges::contains(present.xattrs, xattr)) continue;
     protocol::SetXattrRequest request;
     request.inode = inode;
     request.name = std::move(xattr.name);

@@ -99,7 +99,7 @@ Result<void> bring_settings(State& state, InodeNumber directory, InodeNumber del
   formers.push_back(deleted);
   for (const InodeNumber former : formers) {
     MENDFS_TRY(const std::optional<SavedRecord> saved, find_saved(state, keys::inode(former), 0));
-    if (saved && std::ranges::count(folder.former, former) == 0) folder.former.push_back(former);
+    if (saved && !std::ranges::contains(folder.former, former)) folder.former.push_back(former);
   }
   store_folder(state, directory, folder);
   return {};

@@ -57,7 +57,7 @@ Result<void> check_new_snapshot(State& state, const TakeSnapshot& command, const
   MENDFS_TRY(const CountedNames counted, load_counted_names(state));
   if (!counted.is_done) return Error{ErrorCode::Busy, "the files are still being counted: try again in a minute"};
   MENDFS_TRY(const std::vector<SnapshotRecord> own, own_snapshots(state, command.folder));
-  if (std::ranges::count(own, command.name, &SnapshotRecord::name) > 0)
+  if (std::ranges::contains(own, command.name, &SnapshotRecord::name))
     return Error{ErrorCode::Exists, fmt::format("it has a snapshot {} already", as_one_line(command.name))};
   if (own.size() >= kSnapshotsPerFolderMax)
     return Error{ErrorCode::TooManyLinks, fmt::format("a folder has at most {} snapshots: delete some", own.size())};

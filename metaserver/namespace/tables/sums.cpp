@@ -198,7 +198,7 @@ Result<void> check_other_name(State& state, const InodeRecord& file, InodeNumber
   if (nearest == folders.end()) return {};
   for (const InodeNumber known : {file.parent, from}) {
     MENDFS_TRY(const std::vector<Ancestor> above, folders_from(state, known));
-    if (std::ranges::count(above, nearest->inode, &Ancestor::inode) > 0) return {};
+    if (std::ranges::contains(above, nearest->inode, &Ancestor::inode)) return {};
   }
   return Error{ErrorCode::CrossDevice, "a hard link does not lead into a folder with a quota: copy the file"};
 }

@@ -27,10 +27,10 @@ struct IpRange {
 
 std::optional<IpRange> parse_ip_range(const std::string& text) {
   const std::size_t slash = text.find('/');
-  const bool is_v4 = text.find(':') == std::string::npos;
+  const bool is_v4 = !text.contains(':');
   const std::string address = (is_v4 ? "::ffff:" : "") + text.substr(0, slash);
   IpRange range;
-  if (is_v4 && address.find('.') == std::string::npos) return std::nullopt;
+  if (is_v4 && !address.contains('.')) return std::nullopt;
   if (::inet_pton(AF_INET6, address.c_str(), range.bytes.data()) != 1) return std::nullopt;
   if (slash == std::string::npos) return range;
   const char* const end = text.data() + text.size();
