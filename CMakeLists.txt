@@ -16,7 +16,8 @@ set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "-O2 -g1")
 
 # The compiler's C++ library is newer than Debian's, so the programs use a private copy, in the build folder as well as
 # when they are installed. They then run on machines that do not have the compiler.
-execute_process(COMMAND ${CMAKE_CXX_COMPILER} -print-file-name=libstdc++.so.6
+separate_arguments(compiler_options UNIX_COMMAND "${CMAKE_CXX_COMPILER_ARG1}")
+execute_process(COMMAND ${CMAKE_CXX_COMPILER} ${compiler_options} -print-file-name=libstdc++.so.6
   OUTPUT_VARIABLE cxx_library OUTPUT_STRIP_TRAILING_WHITESPACE COMMAND_ERROR_IS_FATAL ANY)
 set(private_libraries ${CMAKE_BINARY_DIR}/lib/mendfs)
 configure_file(${cxx_library} ${private_libraries}/libstdc++.so.6 COPYONLY)

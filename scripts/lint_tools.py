@@ -24,13 +24,19 @@ def findings_of(command: list[str], root: pathlib.Path) -> list[str]:
     return (done.stdout + done.stderr).splitlines() or [f"{command[0]} failed with exit code {done.returncode}"]
 
 
+def gcc_folder() -> str:
+    """Where the project's GCC is installed. By itself, clang would take the C++ library of Debian's older GCC."""
+    command = f"{os.environ.get('CXX', 'g++')} -print-libgcc-file-name"
+    return os.path.dirname(subprocess.run(command, shell=True, stdout=subprocess.PIPE, text=True).stdout)
+
+
 def compiler_flags(database: pathlib.Path) -> list[str]:
     """The macros and include paths of all targets together."""
     flags: dict[str, None] = {}
     for entry in json.loads(database.read_text()):
         words = shlex.split(entry["command"].replace("-isystem ", "-isystem"))
         flags.update((word, None) for word in words if word.startswith(("-D", "-I", "-isystem")))
-    return ["-std=c++23", *flags]
+    return ["-std=c++23", f"--gcc-install-dir={gcc_folder()}", *flags]
 
 
 def batches(files: list[str], depth: int | None = None) -> Iterator[list[str]]:
