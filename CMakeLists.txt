@@ -14,13 +14,16 @@ set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "-O2 -g1")
 
-# The compiler's C++ library is newer than Debian's, so the programs use a private copy, in the build folder as well as
-# when they are installed. They then run on machines that do not have the compiler.
-separate_arguments(compiler_options UNIX_COMMAND "${CMAKE_CXX_COMPILER_ARG1}")
-execute_process(COMMAND ${CMAKE_CXX_COMPILER} ${compiler_options} -print-file-name=libstdc++.so.6
-  OUTPUT_VARIABLE cxx_library OUTPUT_STRIP_TRAILING_WHITESPACE COMMAND_ERROR_IS_FATAL ANY)
+# The compiler's run-time libraries are newer than Debian's, so the programs use private copies, in the build folder as
+# well as when they are installed. They then run on machines that do not have the compiler.
 set(private_libraries ${CMAKE_BINARY_DIR}/lib/mendfs)
-configure_file(${cxx_library} ${private_libraries}/libstdc++.so.6 COPYONLY)
+separate_arguments(compiler_options UNIX_COMMAND "${CMAKE_CXX_COMPILER_ARG1}")
+foreach(name libstdc++.so.6 libgcc_s.so.1)
+  execute_process(COMMAND ${CMAKE_CXX_COMPILER} ${compiler_options} -print-file-name=${name}
+    OUTPUT_VARIABLE library OUTPUT_STRIP_TRAILING_WHITESPACE COMMAND_ERROR_IS_FATAL ANY)
+  configure_file(${library} ${private_libraries}/${name} COPYONLY)
+  install(FILES ${private_libraries}/${name} DESTINATION lib/mendfs)
+endforeach()
 set(CMAKE_INSTALL_RPATH $ORIGIN/../lib/mendfs)
 set(CMAKE_BUILD_WITH_INSTALL_RPATH ON)
 
@@ -63,6 +66,8 @@ find_library(XMLRPC_UTIL_LIBRARY xmlrpc_util REQUIRED)
 
 add_library(mendfs_flags INTERFACE)
 target_compile_options(mendfs_flags INTERFACE -Wall -Wextra -Wconversion -Wshadow -Wno-sign-conversion -Werror)
+# Debian's package of debug symbols finds a program by this number, which not every build of GCC adds by itself.
+target_link_options(mendfs_flags INTERFACE LINKER:--build-id)
 # Messages name source files as the repository does.
 target_compile_options(mendfs_flags INTERFACE -fmacro-prefix-map=${PROJECT_SOURCE_DIR}/=)
 # With optimization, g++ raises these falsely in std::variant, std::optional and std::vector.
@@ -211,7 +216,6 @@ mendfs_program(gateway gateway mendfs_gateway mendfs_cli mendfs_posix)
 
 include(GNUInstallDirs)
 install(TARGETS metaserver dataserver fuseclient gateway corrupt mend RUNTIME)
-install(FILES ${private_libraries}/libstdc++.so.6 DESTINATION lib/mendfs)
 install(PROGRAMS packaging/mount.mendfs TYPE SBIN)
 install(PROGRAMS packaging/mount.mendfs TYPE SBIN RENAME mount.fuse.mendfs)  # mount -o remount asks for this one
 install(FILES packaging/mount.mendfs.8 DESTINATION ${CMAKE_INSTALL_MANDIR}/man8)
