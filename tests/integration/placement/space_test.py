@@ -14,11 +14,11 @@ FILE_SIZE = MIB // 2
 
 
 class Space(Machines):
-    def install(self, hosts=("h1", "h1", "h2", "h2", "h3", "h3"), replace_after=600):
+    def install(self, hosts=("h1", "h1", "h2", "h2", "h3", "h3"), replace_after=600, disk_size="96M"):
         self.system = self.cluster(dataservers=len(hosts), start=False)
         self.system.metaserver.command += ["--replace-after", str(replace_after)]
         for server, host in zip(self.system.dataservers, hosts):
-            server.command += ["--host", host, "--max-size", "96M"]
+            server.command += ["--host", host, "--max-size", disk_size]
         self.system.restart_servers()
         self.mnt = self.system.mount().path
         self.system.until_writable()
@@ -49,7 +49,9 @@ class Space(Machines):
                    "the status says that the repair waits", LONG_DEADLINE)
 
     def test_a_deleted_folder_outlasts_a_reboot_at_90_percent(self):
-        self.install()
+        # Disks that are filled within seconds differ by some MiB. On smaller ones, the fullest could reach its reserve
+        # for writes of 3 MiB, and the trash would rightly be purged without any reboot.
+        self.install(disk_size="256M")
         self.store("data", 0.82)
         files = self.store("thesis", 0.08)
         shutil.rmtree(self.mnt / "thesis")
