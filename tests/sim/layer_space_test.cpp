@@ -150,6 +150,22 @@ TEST_CASE_METHOD(SmallDisks, "19: a merge pauses when a short disk gets fuller",
   CHECK(is_right());
 }
 
+TEST_CASE_METHOD(SmallDisks, "a merge begins soon after disks that were full for long have room again", "[layers]") {
+  put(0, pattern('a', kMiB));
+  REQUIRE(take("monday"));
+  put(kMiB, pattern('b', kMiB));
+  for (Slot slot = 0; slot < 3; ++slot) cluster.data(slot).disk().set_capacity(used(slot) + kMiB / 16);
+  world.run_for(3s);
+  drop("monday");
+  world.run_for(600s);
+  REQUIRE(cluster.meta().log().contains("a disk is full"));
+  REQUIRE(!attributes("base").below.empty());
+  for (Slot slot = 0; slot < 3; ++slot) cluster.data(slot).disk().set_capacity(32 * kMiB);
+  world.run_for(45s);
+  CHECK(attributes("base").below.empty());
+  CHECK(is_right());
+}
+
 TEST_CASE_METHOD(FrozenFiles, "a merge moves the last block of the largest file", "[layers]") {
   human.set_redundancy(2, kMiB / 2);
   REQUIRE(world.run_until([&] { return !human.is_busy(); }, 120s));
