@@ -27,6 +27,7 @@ constexpr Duration kFirstDropAfter = std::chrono::seconds(12);
 /// time at most.
 constexpr Duration kDropEvery = std::chrono::seconds(30);
 constexpr int kPausesPerDrop = 10;
+constexpr const char* kDiskIsFull = "a disk is full";
 
 bool dataservers_merge() { return level_in_use() >= 18; }
 
@@ -144,7 +145,13 @@ Task<void> LayerKeeper::work_on(TidyLayer step, LayerStack stack) {
   pauses_.erase(step.layer);
   if (step.step == LayerStep::Merge) retried_reason_ = pause.reason;
   Result<void> done = Error{ErrorCode::Unavailable, "it is not merged yet"};
-  if (step.step == LayerStep::Merge && leading_.loop.now() >= pause.next_merge) {
+  const bool is_merge_due = step.step == LayerStep::Merge && leading_.loop.now() >= pause.next_merge;
+  // Looking for room disturbs no mount, so a full disk must not lengthen the pause beyond that between two drops.
+  const bool waits_for_room = is_merge_due && dataservers_merge() && pause.between_merges >= kDropEvery &&
+                              !holders_.has_room_for_pieces(stack.whole.layout);
+  if (waits_for_room) {
+    pause.reason = kDiskIsFull;
+  } else if (is_merge_due) {
     done = co_await try_merge(&step, std::move(stack));
     pause.between_merges = std::clamp(2 * pause.between_merges, kFirstMergePause, kLastMergePause);
     pause.next_merge = leading_.loop.now() + pause.between_merges;
@@ -161,7 +168,7 @@ Task<void> LayerKeeper::work_on(TidyLayer step, LayerStack stack) {
     const Result<void> dropped = co_await drop_hidden(step.layer);
     const Time now = leading_.loop.now();
     const Time next_drop = now + std::max(kDropEvery, kPausesPerDrop * (now - begun));
-    pause.end = step.step == LayerStep::Merge ? std::min(pause.next_merge, next_drop) : next_drop;
+    pause.end = step.step == LayerStep::Merge && !waits_for_room ? std::min(pause.next_merge, next_drop) : next_drop;
     if (dropped.ok() && step.step == LayerStep::Leave) (void)co_await leading_.submitter.submit(step);
     if (!dropped.ok() && dropped.code() != ErrorCode::StaleHandle)
       leading_.env.log.info("hidden blocks are dropped later layer={} reason=\"{}\"", step.layer,
@@ -183,7 +190,7 @@ Task<Result<void>> LayerKeeper::try_merge(TidyLayer* step, LayerStack stack) {
     pair.below.push_back(whole.below[stack.depth - 1]);
     MENDFS_CO_TRY_VOID(co_await holders_.check_room_for_copy(std::move(pair), end));
   } else if (!holders_.has_room_for_pieces(whole.layout)) {
-    co_return Error{ErrorCode::NoSpace, "a disk is full"};
+    co_return Error{ErrorCode::NoSpace, kDiskIsFull};
   }
   if (!may_touch(*step, check_safe().ok())) {
     rare_branch<"merge: a server goes away just before it">();
