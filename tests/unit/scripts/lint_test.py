@@ -121,6 +121,11 @@ class Lint(unittest.TestCase):
         (self.root / "lib/old.cpp").unlink()
         self.assert_finds("exempt", "there is no lib/old.cpp")
 
+    def test_an_old_node_is_a_failure(self):
+        self.write("old_node.cjs", 'Object.defineProperty(process.versions, "node", {value: "25.9.0"});\n')
+        old_node = {**os.environ, "NODE_OPTIONS": f"--require={self.root / 'old_node.cjs'}"}
+        self.assert_finds("javascript", "Node.js 26 or later is needed", env=old_node)
+
     def test_a_missing_tool_is_a_failure(self):
         self.write("lib/new.cpp", "int number;\n")
         (self.root / "bin").mkdir()
