@@ -4,8 +4,10 @@ import json
 import os
 import pathlib
 import re
+import shutil
 import subprocess
 import tempfile
+import unittest
 import urllib.request
 
 import cluster
@@ -129,6 +131,24 @@ class Mend(Scenario):
                 code, output, complaint = self.mend("server", "list", *arguments, **others)
                 self.assertEqual((code, complaint), (0, ""))
                 self.assertEqual(output.splitlines()[0], first)
+
+    @unittest.skipUnless(shutil.which("strace"), "strace is not installed")
+    def test_the_mount_point_of_an_idle_automount_is_the_root_of_the_filesystem(self):
+        """Many kernels lack autofs, so strace imitates it. An idle automount has no extended attributes, and getxattr
+        triggers it only if the path goes on after the mount point, if only with a slash."""
+        system = self.cluster(dataservers=2)
+        idle = ["strace", "-f", "-qq", "-o", os.devnull, "-P", system.mnt, "-e", "inject=getxattr:error=EOPNOTSUPP"]
+
+        def run(*command):
+            # LeakSanitizer does not work in a process that is traced.
+            return subprocess.run([str(word) for word in (*idle, *command)], capture_output=True, text=True,
+                                  timeout=DEADLINE, env={**os.environ, "LC_ALL": "C", "LSAN_OPTIONS": "detect_leaks=0"})
+        if run("true").returncode != 0:
+            self.skipTest("this system does not allow tracing")
+        self.assertIn("not supported", run("getfattr", "-n", "user.mendfs.copies", system.mnt).stderr)
+        done = run(BIN / "mend", "set", "--json", "--metaserver", system.metaserver.port, system.mnt)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertEqual(done.stdout, system.mend("set", "--json", "/"))
 
     def test_a_mount_names_its_metaserver_when_nobody_answers(self):
         system = self.cluster(dataservers=2)
