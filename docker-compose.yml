@@ -9,7 +9,7 @@ services:
   m:
     <<: *server
     command: metaserver m:1111 --listen 0.0.0.0 --dir /data/metastore
-    volumes: ["m:/data"]
+    volumes: ["meta:/data"]
   d0:
     <<: *server
     command: dataserver 0 d0:2222 d1:2222 d2:2222 --listen 0.0.0.0 --dir /data/datastore
@@ -29,7 +29,7 @@ services:
     depends_on: [m, d0, d1, d2]
 
 volumes:
-  m:
+  meta:  # Compose would read a name of one letter as a Windows drive.
   d0:
   d1:
   d2:
