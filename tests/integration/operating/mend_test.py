@@ -4,10 +4,8 @@ import json
 import os
 import pathlib
 import re
-import shutil
 import subprocess
 import tempfile
-import unittest
 import urllib.request
 
 import cluster
@@ -132,7 +130,6 @@ class Mend(Scenario):
                 self.assertEqual((code, complaint), (0, ""))
                 self.assertEqual(output.splitlines()[0], first)
 
-    @unittest.skipUnless(shutil.which("strace"), "strace is not installed")
     def test_the_mount_point_of_an_idle_automount_is_the_root_of_the_filesystem(self):
         """Many kernels lack autofs, so strace imitates it. An idle automount has no extended attributes, and getxattr
         triggers it only if the path goes on after the mount point, if only with a slash."""
