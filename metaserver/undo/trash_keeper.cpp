@@ -308,6 +308,7 @@ Task<Result<bool>> TrashKeeper::make_room() {
   Freed freed{now, {}};
   const std::uint64_t weight_min = turn.weights.small_below(small_kept);
   std::map<Slot, std::uint64_t> passed;
+  bool has_backlog = false;
   for (const TrashRecord& entry : entries) {
     if (turn.weights.total() < turn.rival - turn.rival / kTurnEndsBelowPart) break;
     for (const auto& lack : wanted.lacking()) passed[lack.first] = entry.id;
@@ -321,6 +322,7 @@ Task<Result<bool>> TrashKeeper::make_room() {
     MENDFS_CO_TRY(const bool frees, frees_space(file, *ring, wanted, freed));
     if (!frees) continue;
     command.ids.push_back(entry.id);
+    has_backlog = has_backlog || std::chrono::abs(Duration(leading_.loop.wall_now() - entry.time)) > kPurgeLasts;
     turn.weights.remove(weight, weight);
     if (turn.weights.small_below(small_kept) != weight_min) break;
   }
@@ -328,8 +330,11 @@ Task<Result<bool>> TrashKeeper::make_room() {
     if (freed_.empty()) leading_.env.log.warn("files leave the trash early, since a disk is filling up");
     MENDFS_CO_TRY_VOID(co_await drop(std::move(command)));
     MENDFS_ASSERT(freed_.empty() || freed_.back().at <= freed.at);
+    // Writers wait as long as a purge makes progress. Dropping files that free nothing is progress only on the way
+    // through a backlog. Otherwise a steady deletion of files that snapshots hold would keep writers waiting for ever.
+    if (!freed.bytes.empty() || freed.doubt > 0 || has_backlog)
+      for (const auto& [slot, id] : passed) purged_at_[slot] = now;
     freed_.push_back(std::move(freed));
-    for (const auto& [slot, id] : passed) purged_at_[slot] = now;
   }
   for (const auto& [slot, id] : passed) {
     std::uint64_t& through = passed_[{turn.uid, weight_min, slot}];

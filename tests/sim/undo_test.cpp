@@ -218,6 +218,24 @@ TEST_CASE("a write outwaits a purge of more than five minutes", "[undo]") {
   CHECK(written->ok());
 }
 
+TEST_CASE("a write does not wait for purges that free nothing because a snapshot has the files", "[undo]") {
+  Lab lab({{0, 4 << 20}, {0, 4 << 20}});
+  lab.keep_for(24h);
+  for (int i = 0; i < 60; ++i) lab.file(fmt::format("/lab/{}", i), std::string(48 << 10, 'x'));
+  REQUIRE(lab.ask(folder_op::CreateSnapshot{"kept"}, "/lab").ok());
+  const std::unique_ptr<client::Filesystem> other = lab.mount();
+  std::optional<Result<InodeNumber>> written;
+  Scope scope;
+  scope.spawn(detail::keep_result(make_path(*other, "/lab/new", kFile, std::string(1200 << 10, 'x')), &written));
+  for (int i = 0; i < 20; ++i) {
+    lab.remove(fmt::format("/lab/{}", i));
+    lab.world.run_for(6s);
+  }
+  REQUIRE_FALSE(lab.events().empty());
+  REQUIRE(written.has_value());
+  CHECK(written->code() == ErrorCode::NoSpace);
+}
+
 TEST_CASE("a write does not wait for a move that cannot end while a host is offline", "[undo]") {
   Lab lab({{0, 256 << 20}, {1, 256 << 20}, {1, 256 << 20}});
   lab.file("/lab/f", std::string(100 << 10, 'x'));
