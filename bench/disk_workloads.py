@@ -208,7 +208,9 @@ class Work:
             row = "the others replace a dead server, a MiB of it"
             with self.meter.row(row, mib, writes=True):
                 system.kill(0)
-                system.mend("server", "drain", "0", "--wait")
+                # The drain of a dead disk exits with 1, because that disk may keep a metadata backup.
+                said = system.mend("server", "drain", "0", "--wait", exit_codes=(0, 1))
+                require("has left" in said, f"the drain has not finished: {said}")
             self.add_busiest("of that, the busiest disk", row, slice(1, None))
 
     def add_busiest(self, name: str, row: str, among: slice) -> None:

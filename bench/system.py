@@ -110,8 +110,8 @@ class Cluster(System):
         command = [*self.link.enter, os.path.join(self.programs, "fuseclient"), self.mount, self.metaserver, *self.data]
         subprocess.run(command, cwd=self.directory, check=True)
 
-    def mend(self, *words: str) -> str:
-        return output_of(f"{self.programs}/mend", *words, "--metaserver", self.metaserver)
+    def mend(self, *words: str, exit_codes: tuple[int, ...] = (0,)) -> str:
+        return output_of(f"{self.programs}/mend", *words, "--metaserver", self.metaserver, exit_codes=exit_codes)
 
     def apply_setting(self) -> None:
         """Gives the whole filesystem the options of `mend set` that MENDFS_SET holds."""
@@ -124,9 +124,9 @@ def require(is_true: bool, complaint: str) -> None:
         raise RuntimeError(complaint)
 
 
-def output_of(*command: str | pathlib.Path) -> str:
+def output_of(*command: str | pathlib.Path, exit_codes: tuple[int, ...] = (0,)) -> str:
     done = subprocess.run(command, capture_output=True, text=True, timeout=COMMAND_WITHIN_S)
-    require(done.returncode == 0, f"{command[0]} has failed: {(done.stdout + done.stderr).strip()}")
+    require(done.returncode in exit_codes, f"{command[0]} has failed: {(done.stdout + done.stderr).strip()}")
     return done.stdout.strip()
 
 

@@ -1,5 +1,6 @@
 // `mend server add`, `drain` and `replace`: dataservers come and go.
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <chrono>
 #include <cstdio>
@@ -7,6 +8,7 @@
 #include <optional>
 #include <set>
 #include <utility>
+#include <vector>
 
 #include "env/future.h"
 #include "mend/base/answer.h"
@@ -36,8 +38,8 @@ Task<Result<std::optional<answers::Dataserver>>> find_slot(Servers* servers, std
   co_return std::optional<answers::Dataserver>();
 }
 
-/// Prints how far it is until the dataserver has left.
-Task<Outcome> wait_until_empty(Servers* servers, std::uint64_t slot) {
+/// Prints how far it is until the dataserver has left. Adds the slot to `offline` if it has left without answering.
+Task<Outcome> wait_until_empty(Servers* servers, std::uint64_t slot, std::vector<std::uint64_t>* offline) {
   std::string said;
   std::string filesystem;
   bool is_up = true;
@@ -55,13 +57,8 @@ Task<Outcome> wait_until_empty(Servers* servers, std::uint64_t slot) {
     // A metaserver may be away for a while.
     if (found.ok() && !*found) {
       const char* what = is_up ? "is empty and has left: it can be stopped" : "has left, and others have its blocks";
-      std::string lines = fmt::format("dataserver {} {}\n", slot, what);
-      if (!is_up)
-        lines += fmt::format(
-            "warning: dataserver {} was offline, so its disk may still hold an automatic metadata backup with the "
-            "users' secret keys. Start the dataserver once more, which deletes the backup, or erase the disk\n",
-            slot);
-      co_return Outcome{kExitDone, std::move(lines), ""};
+      if (!is_up) offline->push_back(slot);
+      co_return Outcome{kExitDone, fmt::format("dataserver {} {}\n", slot, what), ""};
     }
     if (found.ok() && !(*found)->leaving)
       co_return Outcome{kExitNotWell, "", fmt::format("dataserver {} stays after all", slot)};
@@ -75,6 +72,13 @@ Task<Outcome> wait_until_empty(Servers* servers, std::uint64_t slot) {
     }
     co_await sleep_for(servers->loop(), kAskAgainAfter);
   }
+}
+
+std::string describe_kept_secrets(const std::vector<std::uint64_t>& offline) {
+  return fmt::format(
+      "an offline disk may still hold an automatic metadata backup with the users' secret keys. Start the dataserver "
+      "once more, which deletes the backup, or erase its disk. Offline: dataserver {}",
+      fmt::join(offline, ", "));
 }
 
 Task<Outcome> add_to_ring(Servers* servers, ServerChange change) {
@@ -107,12 +111,15 @@ Task<Outcome> drain(Servers* servers, ServerChange change) {
                          ? "stays"
                          : "is draining, and leaves the cluster when it is empty: mend status shows the progress";
   Outcome all;
+  std::vector<std::uint64_t> offline;
   for (const std::uint64_t slot : *slots) {
     Outcome one{kExitDone, fmt::format("dataserver {} {}\n", slot, what), ""};
-    if (change.waits) one = co_await wait_until_empty(servers, slot);
+    if (change.waits) one = co_await wait_until_empty(servers, slot, &offline);
     all.output += one.output;
     if (one.exit_code != kExitDone) co_return Outcome{one.exit_code, all.output, one.complaint};
   }
+  // Exit code 0 tells a script that the disks can be taken away as they are.
+  if (!offline.empty()) co_return Outcome{kExitNotWell, all.output, describe_kept_secrets(offline)};
   co_return all;
 }
 
@@ -121,7 +128,13 @@ Task<Outcome> replace(Servers* servers, ServerChange change) {
   const auto answer =
       rpc::from_answer<std::uint32_t>(co_await servers->change("ring.replace_server", std::move(parameters)));
   if (!answer.ok()) co_return complain(answer.error());
-  if (change.waits) co_return co_await wait_until_empty(servers, change.slot);
+  if (change.waits) {
+    // The dataserver that is replaced is normally dead, so that is no failure here.
+    std::vector<std::uint64_t> offline;
+    Outcome outcome = co_await wait_until_empty(servers, change.slot, &offline);
+    if (!offline.empty()) outcome.output += "warning: " + describe_kept_secrets(offline) + "\n";
+    co_return outcome;
+  }
   co_return Outcome{
       kExitDone,
       fmt::format("{} is dataserver {}, and takes the place of dataserver {}: mend status says how far it "

@@ -78,8 +78,8 @@ Task<Outcome> run_rollback(Choice* choice, Servers* servers, StreamOptions optio
   if (done->copied_size > 0) lines += bytes_text(done->copied_size) + " could not be cloned, and were copied.\n";
   if (done->other_setting_count > 0)
     lines += fmt::format(
-        "Files with other copies, blocks or stripes than their folders have now: {}. To migrate them, repeat the "
-        "folders' mend set.\n",
+        "Files with other copies, blocks or stripes than their folders have now: {}. Those with fewer copies are "
+        "migrated in the background. To migrate the others, repeat the folders' mend set.\n",
         done->other_setting_count);
   nlohmann::ordered_json json;
   json["saved_in"] = saved_in;

@@ -364,6 +364,7 @@ Task<Result<Outcome>> FsMethods::change(Request request) {
     const Result<void> usable = co_await held_.check(request.source);
     Task<Result<Outcome>> cloning = usable.ok() ? clones_.submit(request) : clones_.refuse(request, usable.error());
     outcome = co_await std::move(cloning);
+    if (request.use == CloneUse::Rollback && refusal_of(outcome).ok()) moves_.note_rollback_of(request.inode);
   } else {
     Command::Body body = request;
     outcome = co_await leading_.submitter.submit(std::move(body));

@@ -22,6 +22,8 @@ class MoveGate {
   /// Works like Submitter::submit(). A moved folder has its new settings durably before the answer. Pass a repeated
   /// request with its `known` outcome: the previous leader may have stopped before it changed the settings.
   Task<Result<Outcome>> submit(Command::Body request, std::optional<Outcome> known);
+  /// A rollback gives a file the copies that it had in the snapshot, and its folder may have more by now.
+  void note_rollback_of(InodeNumber file) { follower_.raise_copies(file); }
 
  private:
   struct Arrival {

@@ -88,6 +88,10 @@ Task<Result<StorageSetting>> RedundancyKeeper::set(InodeNumber folder, Wanted wa
   MENDFS_CO_TRY(const StorageSetting next, check(present, wanted, servers_for_new_rings(*ring).size()));
   if ((next.stripe_blocks > 1 || !next.audit) && leading_.names.level() < 18)
     co_return Error{ErrorCode::NotSupported, "the stripe and the audit can be set only after `mend upgrade finish`"};
+  // Logging the present settings again would lower the files that have more copies than the folder. An administrator
+  // who has named only the audit has not asked for that.
+  const bool names_layout = wanted.copy_count || wanted.write_min || wanted.block_size || wanted.stripe_size;
+  if (next == present && !names_layout) co_return next;
   MENDFS_CO_TRY_VOID(co_await pools_.ensure_pool(next));
   Task<Result<Outcome>> logging = from ? lowerings_.inherit(folder, next, *from) : lowerings_.set(folder, next);
   const Result<Outcome> outcome = co_await std::move(logging);

@@ -118,6 +118,27 @@ class Settings(cluster.Scenario):
             self.assertEqual((copies_of(self.mnt / path), (self.mnt / path).read_text()), (3, f"scratch/{path}"), path)
         self.assertEqual((copies_of(scratch / "precious"), copies_of(scratch / "deleted")), (3, 1))
 
+    def test_repeating_only_the_audit_lowers_no_file(self):
+        self.start()
+        scratch = self.folder("scratch", "--copies", 1)
+        (self.mnt / "thesis").write_text("thesis")
+        (self.mnt / "thesis").rename(scratch / "thesis")
+        self.mend("set", "--audit", "off", "/scratch")
+        self.until_migrated()
+        self.assertEqual(copies_of(scratch / "thesis"), 3)
+
+    def test_a_rollback_raises_a_file_to_the_copies_of_its_folder(self):
+        self.start()
+        file = self.folder("project", "--copies", 1) / "file"
+        file.write_text("old")
+        self.mend("snapshot", "create", "/project", "monday")
+        file.write_text("newer")
+        self.mend("set", "--copies", 3, "--write-min", 2, "/project")
+        self.until_migrated()
+        self.mend("snapshot", "rollback", "/project", "monday")
+        eventually(lambda: copies_of(file) == 3, "the file has the copies of its folder")
+        self.assertEqual(file.read_text(), "old")
+
     def test_own_settings_are_listed(self):
         self.start()
         self.folder("plain/deep")
@@ -152,10 +173,12 @@ class Settings(cluster.Scenario):
         drained.kill()
         self.assertTrue(list((drained.store / "metadata").iterdir()))
         eventually(lambda: self.system.status()["slots"][slot]["state"] == "down", "the leader misses it")
-        said = self.mend("server", "drain", "--wait", slot)
+        done = self.run_mend("server", "drain", "--wait", slot)
+        self.assertEqual(done.returncode, 1)
+        self.assertIn(f"dataserver {slot} has left", done.stdout)
+        self.assertIn("secret keys", done.stderr)
         drained.start(wait=False)
         eventually(lambda: not list((drained.store / "metadata").iterdir()), "the backup is deleted")
-        self.assertIn("secret keys", said)
 
 
 if __name__ == "__main__":

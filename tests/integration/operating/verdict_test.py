@@ -339,7 +339,7 @@ class Losses(WithMend):
         for copy in range(1, COPIES):
             self.damage("/file", 4, copy)
         self.system.dataserver(good).kill()
-        self.assertEqual(self.mend("server", "drain", good, "--wait")[0], 0)
+        self.assertEqual(self.mend("server", "drain", good, "--wait")[0], 1, "its disk may keep secrets")
         self.wait_for(1, "1 file cannot be read")
         self.assertEqual(list(self.damaged()), ["/file"])
         self.system.dataserver(good).start(wait=False)
