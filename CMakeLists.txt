@@ -24,7 +24,8 @@ foreach(name libstdc++.so.6 libgcc_s.so.1)
   configure_file(${library} ${private_libraries}/${name} COPYONLY)
   install(FILES ${private_libraries}/${name} DESTINATION lib/mendfs)
 endforeach()
-set(CMAKE_INSTALL_RPATH $ORIGIN/../lib/mendfs)
+# The loader resolves $ORIGIN through /proc, which a chroot may lack when the package is installed there.
+set(CMAKE_INSTALL_RPATH $ORIGIN/../lib/mendfs /usr/lib/mendfs)
 set(CMAKE_BUILD_WITH_INSTALL_RPATH ON)
 
 set(MENDFS_SANITIZE "" CACHE STRING "Sanitizers for every target, as for -fsanitize=")
