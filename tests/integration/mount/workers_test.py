@@ -266,20 +266,21 @@ except OSError:
     def test_an_open_outlasts_two_crashes(self):
         system = self.cluster()
         mount = system.mounts[0]
-        (system.mnt / "file").write_text("content")
         # For some seconds after a crash, the kernel has to look a cached name up again, and it does so only once.
         user = self.ready_user(system, mount, """
-import select
+with open("file", "w") as file:
+    file.write("content")
 say("ready")
-while not select.select([0], [], [], 0.1)[0]:
-    os.stat("file")
 input()
+os.stat("file")
 say("cached")
 input()
 say(open("file").read())
 """)
-        eventually(lambda: (system.mnt / "file").stat().st_ctime < time.time() - 2, "the kernel may cache the file")
-        user.tell("stop")
+        # The open must get as far as the file without a request. So the kernel needs fresh attributes, which it fetches
+        # only after the old ones have expired (timing::kCacheTrust).
+        time.sleep(3.5)
+        user.tell("stat")
         eventually(lambda: "cached" in user.said(), "the kernel has the name")
         mount.kill_worker()
         eventually(lambda: "crashes=1" in mount.log.read_text(), "the second worker serves")
