@@ -2,6 +2,7 @@
 the judge itself, with small histories that could have happened and some that could not."""
 
 import json
+import sys
 import unittest
 
 import cluster
@@ -241,6 +242,9 @@ class Sections(unittest.TestCase):
 class RealMounts(Scenario):
     def test_a_short_history(self):
         outcome = histories.outcome_of(self.cluster(dataservers=4), seed=7, seconds=12)
+        # The same seed does not repeat the timing. So the report comes before the servers' logs, where it is still
+        # seen if the output is cut short.
+        print(outcome.report(), file=sys.stderr)
         self.assertFalse(any(outcome.faults.values()), outcome.report())
         self.assertGreater(len(outcome.events), 30)
         self.assertGreater(sum(outcome.disturbances.values()), 0)
