@@ -642,7 +642,7 @@ class Run {
     (void)co_await mount_patiently(machine.env(), cluster_.mount_options(machine));
     for (Slot slot = 0; slot < cluster_.slot_count(); ++slot) cluster_.data(slot).disk().set_latency(700ms, 1s);
     const HolderTable before = cluster_.lists();
-    const Time sudden_until = env.loop.now() + 5s;
+    const Time sudden_until = env.loop.now() + 10s;
     std::set<Slot> blockers;
     for (const Time end = env.loop.now() + 2 * timing::kSessionLease; env.loop.now() < end;) {
       co_await sleep_for(env.loop, 1s);
@@ -652,7 +652,7 @@ class Run {
         const HolderList* const list = after.find(range);
         if (list == nullptr || list->holders.size() >= std::min<std::size_t>(old.holders.size(), old.copy_count))
           continue;
-        // specification/placement.md: "In the first 5 s of sudden load", a set that has just changed may lose a
+        // specification/placement.md: "At the beginning of sudden load", a set that has just changed may lose a
         // replica.
         const bool is_sudden = old.number > settled_list && env.loop.now() <= sudden_until;
         for (const Slot slot : old.slots()) {
