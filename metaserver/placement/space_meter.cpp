@@ -4,6 +4,7 @@
 #include <limits>
 
 #include "metaserver/namespace/records/limits.h"
+#include "metaserver/placement/ring_weights.h"
 
 namespace mendfs::metaserver {
 namespace {
@@ -13,18 +14,44 @@ constexpr auto kRoomRequestLasts = std::chrono::seconds(30);
 /// No copy is moved or repaired into this last part of a disk.
 constexpr double kLastPart = 1.0 / 32;
 
-/// Returns the bytes that one file in this ring can take until the first of its disks is full.
-double room_in_ring(RingNumber number, const HolderTable& lists, const DiskUse& disks) {
+/// Returns, for each column of the ring, the dataservers whose space a write to that column takes.
+Columns columns_of(RingNumber number, const HolderTable& lists, const DiskUse& disks) {
   const Range first = range_at(0, number);
-  const std::uint32_t column_count = lists.column_count(first);
-  std::map<Slot, double> columns_of;
-  for (const Range range : AllRanges(first, column_count))
-    if (const HolderList* const list = lists.find(range))
-      for (const Holder& holder : list->holders) ++columns_of[holder.slot];
+  Columns columns;
+  for (const Range range : AllRanges(first, lists.column_count(first))) {
+    const HolderList* const list = lists.find(range);
+    std::vector<Slot>& holders = columns.emplace_back(list != nullptr ? list->slots() : std::vector<Slot>());
+    std::erase_if(holders, [&](Slot slot) { return !disks.is_member(slot); });
+  }
+  return columns;
+}
+
+/// Returns the bytes that one file in this ring can take until the first of its disks is full.
+double room_in_ring(const Columns& columns, const DiskUse& disks) {
+  std::map<Slot, double> column_counts;
+  for (const std::vector<Slot>& holders : columns)
+    for (const Slot slot : holders) ++column_counts[slot];
   double room = std::numeric_limits<double>::infinity();
-  for (const auto& [slot, columns] : columns_of)
-    if (disks.is_member(slot)) room = std::min(room, disks.free(slot) / columns * column_count);
+  for (const auto& [slot, count] : column_counts)
+    room = std::min(room, disks.free(slot) / count * static_cast<double>(columns.size()));
   return room;
+}
+
+/// Returns the bytes that many files can take in the present rings of the pool, if no replica moves.
+double room_in_pool(const PoolRecord& pool, const HolderTable& lists, const DiskUse& disks,
+                    const std::vector<double>& room) {
+  std::vector<Columns> rings;
+  rings.reserve(pool.rings.size());
+  std::vector<const Columns*> all;
+  all.reserve(pool.rings.size());
+  for (const PoolRecord::Ring& each : pool.rings)
+    all.push_back(&rings.emplace_back(columns_of(each.number, lists, disks)));
+  return fill_rings(all, room).sum;
+}
+
+bool lacks_a_replica(const HolderTable& lists) {
+  return std::ranges::any_of(lists.lists(),
+                             [](const auto& known) { return known.second.holders.size() < known.second.copy_count; });
 }
 
 }  // namespace
@@ -42,8 +69,13 @@ std::optional<Space> shown_space(const RingState& ring, const DiskUse& disks, co
   }
   double of_any_file = std::numeric_limits<double>::infinity();
   for (const PoolRecord::Ring& each : pool->rings)
-    if (each.weight > 0) of_any_file = std::min(of_any_file, room_in_ring(each.number, *ring.lists, disks));
-  const double reached = std::max(topology.writable(ring.setting, disks.members(), evened), of_any_file);
+    if (each.weight > 0)
+      of_any_file = std::min(of_any_file, room_in_ring(columns_of(each.number, *ring.lists, disks), disks));
+  double of_all_files = topology.writable(ring.setting, disks.members(), evened);
+  // While a replica is missing, no rings are added and repairs take precedence over the moves that even out the disks.
+  if (lacks_a_replica(*ring.lists))
+    of_all_files = std::min(of_all_files, room_in_pool(*pool, *ring.lists, disks, evened));
+  const double reached = std::max(of_all_files, of_any_file);
   const double all = topology.writable(ring.setting, disks.members(), room);
   if (reached < all) space->free = static_cast<std::uint64_t>(static_cast<double>(space->free) * reached / all);
   return space;

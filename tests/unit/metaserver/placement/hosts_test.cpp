@@ -227,6 +227,28 @@ TEST_CASE("after a disk has died, a file can grow by most of what df shows", "[h
   CHECK(model.settle());
 }
 
+TEST_CASE("while a host is offline, new files can take what df shows, although one disk is in every ring", "[hosts]") {
+  ClusterModel model({{.host = "h0", .size = 900 * kMiB},
+                      {.host = "h0", .size = 900 * kMiB},
+                      {.host = "h1", .size = 600 * kMiB},
+                      {.host = "h2", .size = 600 * kMiB},
+                      {.host = "h2", .size = 900 * kMiB},
+                      {.host = "h3", .size = 600 * kMiB}},
+                     {.copy_count = 3, .write_min = 2});
+  const double share = GENERATE(0.5, 0.7, 0.85);
+  const int seconds_offline = GENERATE(30, kUntilReplaced);
+  fill_to(model, share);
+  switch_host(model, "h3", false);
+  model.run(seconds_offline);
+  const double shown = shown_by_df(model);
+  const double before = model.written;
+  model.fill(kMiB, 10 * kMiB);
+  CAPTURE(share, seconds_offline);
+  CHECK(model.written - before >= 0.9 * shown);
+  // Later on, moves make room while the files are written.
+  if (seconds_offline < kUntilReplaced) CHECK(model.written - before <= 1.5 * shown);
+}
+
 TEST_CASE("df shows no more than one file can take of the last space on unequal disks", "[hosts]") {
   std::vector<ModelDisk> disks = hosts_with(3, {2000, 2000});
   disks.insert(disks.end(), 2, {.host = "small", .size = 500 * kMiB});
