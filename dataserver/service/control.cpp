@@ -117,6 +117,7 @@ void Control::add_methods(rpc::MethodTable& table) {
   add_method<protocol::SurveyRequest>(table, "For metaservers: what is here under numbers that no file has.");
   add_method<protocol::DeadRequest>(table, "For metaservers: numbers of which nothing has to be kept any more.");
   add_method<protocol::KnownRingRequest>(table, "For metaservers: who holds what, as this dataserver has last heard.");
+  add_method<protocol::DataserverConversionRequest>(table, "For metaservers: whether this directory is converted.");
   add_method<protocol::PassOnRequest>(table, "For metaservers: a call to another dataserver that they cannot reach.");
 }
 
@@ -361,6 +362,14 @@ Task<Result<protocol::KnownRingReply>> Control::handle(protocol::KnownRingReques
   const LeaderCalls calls{.started = started_, .heard = heard_};
   reply.hears_leader = superblock.adopted && calls.may_be_alive(parts_.env.loop.now());
   reply.stores = superblock.stores;
+  co_return reply;
+}
+
+Task<Result<protocol::DataserverConversionReply>> Control::handle(protocol::DataserverConversionRequest request) {
+  protocol::DataserverConversionReply reply;
+  reply.is_converted = parts_.store.superblock().adopted;
+  if (reply.is_converted) MENDFS_CO_TRY_VOID(check_cluster(request.cluster));
+  reply.state = make_reply();
   co_return reply;
 }
 

@@ -18,6 +18,7 @@
 #include "env/mutex.h"
 #include "protocol/control/census.h"
 #include "protocol/control/control.h"
+#include "protocol/control/conversion.h"
 #include "protocol/control/known_cuts.h"
 #include "protocol/control/known_ring.h"
 #include "protocol/control/leader.h"
@@ -72,6 +73,7 @@ class Control {
   Task<Result<protocol::SurveyReply>> handle(protocol::SurveyRequest request);
   Task<Result<protocol::DeadReply>> handle(protocol::DeadRequest request);
   Task<Result<protocol::KnownRingReply>> handle(protocol::KnownRingRequest request);
+  Task<Result<protocol::DataserverConversionReply>> handle(protocol::DataserverConversionRequest request);
   Task<Result<protocol::PassOnReply>> handle(protocol::PassOnRequest request);
 
   Task<void> answer_in_background(protocol::HeartbeatRequest request, Promise<Result<protocol::HeartbeatReply>> answer);

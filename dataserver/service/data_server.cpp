@@ -14,10 +14,13 @@
 #include "dataserver/service/event_methods.h"
 #include "dataserver/service/metrics.h"
 #include "dataserver/service/node_methods.h"
+#include "dataserver/service/old_directory.h"
 #include "dataserver/service/rescue_methods.h"
 #include "dataserver/service/scrubber.h"
+#include "env/addresses.h"
 #include "env/future.h"
 #include "protocol/block/serve.h"
+#include "protocol/common/timing.h"
 #include "rpc/client.h"
 #include "rpc/method_table.h"
 #include "rpc/xml.h"
@@ -106,7 +109,10 @@ Result<rpc::Call> parse_allowed_call(const std::string& body, bool has_lab) {
 class DataServer::Parts final : public ConnectionHandler, public GuestHandler {
  public:
   Parts(Env& environment, DataServerOptions given)
-      : env(environment), options(std::move(given)), failure(make_promise<Error>(environment.loop)) {}
+      : env(environment),
+        options(std::move(given)),
+        failure(make_promise<Error>(environment.loop)),
+        reopened(environment.loop) {}
 
   Task<HttpReply> on_request(HttpRequest request) override { return on_guest(std::move(request), Rights::All); }
   Task<HttpReply> on_guest(HttpRequest request, Rights rights) override;
@@ -118,11 +124,17 @@ class DataServer::Parts final : public ConnectionHandler, public GuestHandler {
   Task<Result<rpc::Value>> ask_to_stop();
   Task<void> stop_soon();
   Task<void> reopen();
+  OwnLine own_line() const;
+  Task<std::optional<HttpReply>> answer_unconverted(const HttpRequest* request, Rights rights);
+  Task<void> ask_until_converted();
+  void convert();
 
   Env& env;
   DataServerOptions options;
   std::pair<Promise<Error>, Future<Error>> failure;
-  bool is_stopped = false;  // by node.stop
+  bool is_stopped = false;                    // by node.stop
+  std::optional<OldDirectory> old_directory;  // until its conversion begins
+  Signal reopened;
   Scope scope;
   std::unique_ptr<Service> service;    // once the store is open
   std::unique_ptr<Listener> listener;  // last: destroyed first, with all that is being answered
@@ -130,6 +142,10 @@ class DataServer::Parts final : public ConnectionHandler, public GuestHandler {
 
 Task<HttpReply> DataServer::Parts::on_guest(HttpRequest request, Rights rights) {
   if (is_stopped) co_return co_await answer_stopped(std::move(request), rights);
+  if (old_directory) {
+    std::optional<HttpReply> answered = co_await answer_unconverted(&request, rights);
+    if (answered) co_return std::move(*answered);
+  }
   if (!service) co_return starting_reply();
   if (request.target == "/health" || request.target == "/ready") {
     // One that waits for a metaserver is ready: the first mount can adopt it.
@@ -182,6 +198,48 @@ Task<HttpReply> DataServer::Parts::answer_stopped(HttpRequest request, Rights ri
 Task<void> DataServer::Parts::reopen() {
   const Result<void> opened = co_await open();
   if (!opened) failure.first.set(opened.error());
+  reopened.notify_all();
+}
+
+/// Returns nothing if the call has begun the conversion. The store is open by then, and answers the call.
+Task<std::optional<HttpReply>> DataServer::Parts::answer_unconverted(const HttpRequest* request, Rights rights) {
+  const std::string why = fmt::format("{}\n", kAwaitsConversion);
+  if (request->target == "/health" || request->target == "/ready") co_return text_reply(200, why);
+  HttpReply reply{503, "text/plain", why, Reason::Starting};
+  Result<rpc::Call> call = rpc::parse_call(request->body);
+  if (request->target != rpc::kTarget || !call.ok()) co_return reply;
+  call->rights = rights;
+  if (std::optional<std::string> packed = old_directory->answer(*call)) {
+    reply = HttpReply();
+    reply.body = rpc::write_reply(rpc::Value(rpc::Bytes{std::move(*packed)}));
+    co_return reply;
+  }
+  if (!old_directory->is_converted_by(*call)) co_return reply;
+  const Future<Unit> opened = reopened.next();
+  convert();
+  (void)co_await opened;
+  co_return std::nullopt;
+}
+
+Task<void> DataServer::Parts::ask_until_converted() {
+  const ClusterId cluster = old_directory->superblock.cluster;
+  std::vector<Address> metaservers = options.metaservers;
+  if (const Result<std::vector<Address>> known = parse_addresses(old_directory->superblock.metaserver); known.ok())
+    metaservers.insert(metaservers.end(), known->begin(), known->end());
+  while (old_directory) {
+    const bool is_converted = co_await is_metadata_converted(&env, cluster, metaservers);
+    if (is_converted) convert();
+    co_await sleep_for(env.loop, timing::kHeartbeatEvery);
+  }
+}
+
+void DataServer::Parts::convert() {
+  // Without a listener the program is ending.
+  if (!old_directory || !listener) return;
+  env.log.warn("the directory is converted now, and earlier versions can no longer open it from={} to={}",
+               old_directory->superblock.level, oldest_level());
+  old_directory.reset();
+  scope.spawn(reopen());
 }
 
 Task<Result<rpc::Value>> DataServer::Parts::ask_to_stop() {
@@ -211,7 +269,18 @@ Result<void> DataServer::Parts::listen() {
 
 Task<Result<void>> DataServer::Parts::start() {
   MENDFS_CO_TRY_VOID(listen());
-  co_return co_await open();
+  // If the superblock cannot be read, open() explains why.
+  Result<store::Superblock> superblock = store::load_superblock(env.disk);
+  if (!superblock.ok() || !OldDirectory::is_one(*superblock)) co_return co_await open();
+  MENDFS_CO_TRY_VOID(check_store(*superblock, own_line(), options.directory));
+  old_directory = OldDirectory{.superblock = std::move(*superblock), .line = own_line(), .location = options.location};
+  env.log.warn("this dataserver does not serve yet: {}", kAwaitsConversion);
+  scope.spawn(ask_until_converted());
+  co_return Result<void>();
+}
+
+OwnLine DataServer::Parts::own_line() const {
+  return {options.joins ? protocol::kAnySlot : options.index, static_cast<std::uint32_t>(options.addresses.size())};
 }
 
 Task<Result<void>> DataServer::Parts::open() {
@@ -222,8 +291,7 @@ Task<Result<void>> DataServer::Parts::open() {
   MENDFS_CO_TRY(std::unique_ptr<store::BlockStore> store,
                 co_await store::BlockStore::open(env, std::move(store_options)));
   Control::Settings settings;
-  settings.line = {options.joins ? protocol::kAnySlot : options.index,
-                   static_cast<std::uint32_t>(options.addresses.size())};
+  settings.line = own_line();
   settings.self = options.addresses.at(options.index);
   settings.metaservers = options.metaservers;
   settings.place = {options.location, options.full_directory, options.allows_unmounted, options.unit};

@@ -54,7 +54,8 @@ class DataServer {
   DataServer& operator=(const DataServer&) = delete;
 
   /// Listens (Busy: the port is taken), recovers the store, and begins to serve. /health answers 503 meanwhile.
-  /// Refused: the directory belongs to another slot.
+  /// A directory of an earlier release is opened later, as old_directory.h describes. Refused: the directory belongs
+  /// to another slot.
   Task<Result<void>> start();
   Address address() const;
   /// Waits until it cannot go on (the disk failed, the store is damaged): why.

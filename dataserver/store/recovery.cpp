@@ -75,7 +75,13 @@ Task<Result<void>> StoreRecovery::open_superblock() {
     parts_.superblock = std::move(*loaded);
     const std::string& known = parts_.superblock.boot_id;
     recovery_.rebooted = known.empty() || known != parts_.env.disk.boot_id();
-    co_return Result<void>{};
+    // The level is raised first, so that an earlier release stops at the superblock instead of taking newer records for
+    // damage. A store of the first level is raised by finish(), because until then its level says that its runs must
+    // be counted.
+    Level& level = parts_.superblock.level;
+    if (level == kFirstLevel || level >= kPromisedLevel) co_return Result<void>{};
+    level = oldest_level();
+    co_return co_await parts_.save_superblock();
   }
   const std::string& name = parts_.options.name;
   constexpr const char* kMoveAway =

@@ -37,12 +37,12 @@ Task<void> fail_anyway(Loop& loop, Promise<Error> failed, Error why) {
 }  // namespace
 
 std::uint64_t counted_size(InodeNumber inode, const CutEntry& entry) {
-  const AtLevel fixed(kPromisedLevel);
+  const AtLevel fixed(kFirstNamedLevel);
   return batch_of(inode, entry).size();
 }
 
 std::uint64_t counted_size(const NumberPage& dead) {
-  const AtLevel fixed(kPromisedLevel);
+  const AtLevel fixed(kFirstNamedLevel);
   return batch_of(dead).size();
 }
 

@@ -1,6 +1,7 @@
 // The version of this program, and its levels. A level is the one version number of all that mendfs stores and sends
-// (docs/internals/disk-format.md, "Levels"). A filesystem has one level. A program works at its own newest one and at
-// the one before, and sends and stores only what the filesystem's level allows, however new it is itself.
+// (docs/internals/disk-format.md, "Levels"). A filesystem has one level. A program reads what was stored at any level,
+// and works at the levels from oldest_level() to newest_level(). It sends and stores only what the filesystem's level
+// allows, however new it is itself.
 //
 // Loop thread only.
 #pragma once
@@ -16,10 +17,13 @@ using Level = std::uint8_t;
 
 /// Everything that names no level has this one.
 constexpr Level kFirstLevel = 16;
-/// From this one on, each release works beside the one before it. All of them can read it.
-constexpr Level kPromisedLevel = 17;
+/// The first level that values name. Nothing is packed at a lower level any more.
+constexpr Level kFirstNamedLevel = 17;
+/// No program serves below this level: an older filesystem is converted first (docs/decisions/0045-conversion.md).
+/// From this level on, each release works beside the one before it, and all releases can read it.
+constexpr Level kPromisedLevel = 19;
 /// This is the level of this source code. It rises with the first release that has a new field, message or meaning.
-constexpr Level kLevel = 18;
+constexpr Level kLevel = 19;
 
 struct ProgramLevels {
   /// Tests make the next release of this one by raising it (protocol/common/fields.h, kTrialField).
@@ -61,14 +65,14 @@ class WithLevels {
 /// While it lives, values are packed at this level, whatever the program has heard. Do not keep it across a co_await.
 class AtLevel {
  public:
-  explicit AtLevel(Level level) : levels_{newest_level(), std::max(level, kPromisedLevel)}, with_(levels_) {}
+  explicit AtLevel(Level level) : levels_{newest_level(), std::max(level, kFirstNamedLevel)}, with_(levels_) {}
 
  private:
   ProgramLevels levels_;
   WithLevels with_;
 };
 
-/// What a program tells others of itself. Zeros: it is older than kPromisedLevel, or has not told.
+/// What a program tells others of itself. Zeros: it has not told, because it is too old or does not answer.
 struct Release {
   Level oldest = 0;
   Level newest = 0;

@@ -13,12 +13,15 @@
 #include "mend/base/answer.h"
 #include "mend/base/commands.h"
 #include "mend/base/keepers.h"
+#include "mend/files/simulate.h"
 
 namespace mendfs::mend {
 namespace {
 
 struct UpgradeOptions {
   bool is_forced = false;
+  bool is_without_missing = false;
+  bool is_sure = false;
   bool as_json = false;
   std::vector<std::string> mountpoints;
 };
@@ -41,14 +44,21 @@ std::string describe_program(const answers::Program& program) {
                                         : fmt::format("format versions {}-{}", oldest, newest);
   std::string version = program.version;
   if (newest == 0) {
-    version = program.answers ? "before 1.0.0" : "unknown";
+    version = program.answers ? "earlier" : "unknown";
     levels.clear();
   }
   return fmt::format("{:<11} {:<14} {:<21} {}{}\n", program.kind, version, levels, program.name,
                      program.answers ? "" : ", does not answer");
 }
 
-std::string describe_upgrade(const answers::UpgradeStatus& upgrade) {
+std::string describe_conversion(const answers::UpgradeStatus& upgrade) {
+  return fmt::format(
+      "The filesystem has format version {}, and serves nothing until it is converted. The earlier version can still "
+      "be started.\n{}.\n",
+      upgrade.level, upgrade.may_finish ? "The conversion begins now" : "At present, " + upgrade.why_not_finish);
+}
+
+std::string describe_rolling_upgrade(const answers::UpgradeStatus& upgrade) {
   const std::uint64_t level = upgrade.level;
   const std::uint64_t next = upgrade.next_level;
   std::string lines = fmt::format("The filesystem has format version {}. ", level);
@@ -65,6 +75,11 @@ std::string describe_upgrade(const answers::UpgradeStatus& upgrade) {
     lines += "The next host may be restarted.\n";
   if (are_only_clients_old(upgrade)) lines += fmt::format("Now {}.\n", kRenewClients);
   if (upgrade.may_finish) lines += "All run the new version. `mend upgrade finish` completes the upgrade.\n";
+  return lines;
+}
+
+std::string describe_upgrade(const answers::UpgradeStatus& upgrade) {
+  std::string lines = upgrade.level < kPromisedLevel ? describe_conversion(upgrade) : describe_rolling_upgrade(upgrade);
   lines += "\n";
   for (const answers::Program& program : upgrade.programs) lines += describe_program(program);
   return lines;
@@ -132,9 +147,40 @@ std::string describe_finish(const answers::FinishedUpgrade& done) {
   return lines;
 }
 
+struct MissingServers {
+  rpc::Array addresses;
+  std::string consequence;  // lines for the administrator
+};
+
+/// Finds the servers that the conversion waits for in vain, and what `mend simulate loss` says about them.
+Task<Result<MissingServers>> find_missing_servers(Servers* servers) {
+  const Result<rpc::Value> of_upgrade = co_await servers->ask("upgrade.status");
+  MENDFS_CO_TRY(const auto upgrade, rpc::from_answer<answers::UpgradeStatus>(of_upgrade));
+  if (upgrade.level >= kPromisedLevel)
+    co_return Error{ErrorCode::Refused,
+                    "--without-missing is only for the conversion from a version before 2.0.0, and this filesystem "
+                    "needs none. To take a server out for good, use mend server drain or mend meta remove"};
+  const Result<rpc::Value> of_ring = co_await servers->ask("ring.status");
+  MENDFS_CO_TRY(const auto status, rpc::from_answer<answers::ClusterStatus>(of_ring));
+  MissingServers missing;
+  std::set<std::uint64_t> lost;
+  for (const answers::Program& program : upgrade.programs) {
+    if (program.answers) continue;
+    missing.addresses.emplace_back(program.name);
+    missing.consequence += fmt::format("The {} at {} does not answer.\n", program.kind, for_terminal(program.name));
+    for (const answers::Dataserver& server : status.slots)
+      if (server.address == program.name) lost.insert(server.slot);
+  }
+  if (lost.empty()) co_return missing;
+  MENDFS_CO_TRY(const std::vector<LossOfFiles> losses, co_await ask_for_loss(servers, &status, lost));
+  missing.consequence += "If these dataservers never return:\n" + describe(losses);
+  co_return missing;
+}
+
 /// The metaserver answers after 20 s at the latest. It is asked again until all old clients are fenced.
-Task<Result<answers::FinishedUpgrade>> finish_and_wait(Servers* servers, bool is_forced) {
-  const std::vector<rpc::Value> parameters(1, rpc::Value(is_forced));
+Task<Result<answers::FinishedUpgrade>> finish_and_wait(Servers* servers, bool is_forced, rpc::Array without) {
+  std::vector<rpc::Value> parameters(1, rpc::Value(is_forced));
+  if (!without.empty()) parameters.emplace_back(std::move(without));
   MENDFS_CO_TRY(auto done,
                 rpc::from_answer<answers::FinishedUpgrade>(co_await servers->change("upgrade.finish", parameters)));
   while (!done.is_fenced) {
@@ -153,16 +199,28 @@ Task<Result<answers::FinishedUpgrade>> finish_and_wait(Servers* servers, bool is
   co_return done;
 }
 
+Outcome unfinished(const Error& error, bool as_json) {
+  Outcome outcome = complain(error);
+  if (error.code == ErrorCode::OutcomeUnknown) outcome.complaint += "; it may be done: see mend upgrade status";
+  if (as_json) outcome.output = print({{"error", outcome.complaint}});
+  return outcome;
+}
+
 Task<Outcome> finish_upgrade(Servers* servers, UpgradeOptions options) {
-  const Result<answers::FinishedUpgrade> done = co_await finish_and_wait(servers, options.is_forced);
-  Outcome outcome;
-  if (done.ok()) {
-    outcome.output = options.as_json ? print(json_of_answer(*done)) : describe_finish(for_terminal(*done));
-    co_return outcome;
+  Result<MissingServers> missing = MissingServers();
+  if (options.is_without_missing) missing = co_await find_missing_servers(servers);
+  if (!missing.ok()) co_return unfinished(missing.error(), options.as_json);
+  if (!missing->addresses.empty() && !options.is_sure) {
+    const char* const complaint = "nothing was changed: --yes converts the filesystem without these servers";
+    const nlohmann::ordered_json json{{"error", complaint}, {"consequence", missing->consequence}};
+    co_return Outcome{kExitNotWell, options.as_json ? print(json) : missing->consequence, complaint};
   }
-  outcome = complain(done.error());
-  if (done.code() == ErrorCode::OutcomeUnknown) outcome.complaint += "; it may be done: see mend upgrade status";
-  if (options.as_json) outcome.output = print({{"error", outcome.complaint}});
+  const Result<answers::FinishedUpgrade> done =
+      co_await finish_and_wait(servers, options.is_forced, missing->addresses);
+  if (!done.ok()) co_return unfinished(done.error(), options.as_json);
+  Outcome outcome;
+  outcome.output =
+      options.as_json ? print(json_of_answer(*done)) : missing->consequence + describe_finish(for_terminal(*done));
   co_return outcome;
 }
 
@@ -202,6 +260,11 @@ void add_upgrade(CLI::App& app, Choice& choice) {
                   choice);
   finish.add_flag("--force", options->is_forced,
                   "Lock out mounts and gateways that run the old version. Servers must still be upgraded first");
+  CLI::Option* const without_missing =
+      finish.add_flag("--without-missing", options->is_without_missing,
+                      "Convert a filesystem from before 2.0.0 without the servers that do not answer. The command "
+                      "shows what their loss would cost. Their directories are converted if they return");
+  finish.add_flag("--yes", options->is_sure, "Confirm --without-missing")->needs(without_missing);
   finish.add_flag("--json", options->as_json, "Print JSON");
   finish.callback(
       [options, &choice] { choice.run = [options](Servers& servers) { return finish_upgrade(&servers, *options); }; });

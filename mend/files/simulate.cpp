@@ -1,4 +1,6 @@
 // `mend simulate loss`: what would be lost without some dataservers.
+#include "mend/files/simulate.h"
+
 #include <memory>
 #include <utility>
 
@@ -35,19 +37,26 @@ Task<Outcome> show_loss(Servers* servers, LossOptions options) {
   if (!status.ok()) co_return complain(status.error());
   const auto lost = find_servers(*status, options.servers);
   if (!lost.ok()) co_return complain(lost.error());
-  std::vector<LossOfFiles> losses = simulate_loss(*status, *lost);
-  const rpc::Array slots(lost->begin(), lost->end());
-  for (std::string next = "0"; !next.empty();) {
-    std::vector<rpc::Value> parameters{slots, next};
-    const auto page = rpc::from_answer<answers::LossPage>(co_await servers->ask("ns.loss", std::move(parameters)));
-    if (!page.ok()) co_return complain(page.error());
-    add_files(losses, *page);
-    next = page->next;
-  }
-  co_return Outcome{kExitDone, options.as_json ? print(json_of(losses)) : describe(losses), ""};
+  const Result<std::vector<LossOfFiles>> losses = co_await ask_for_loss(servers, &*status, *lost);
+  if (!losses.ok()) co_return complain(losses.error());
+  co_return Outcome{kExitDone, options.as_json ? print(json_of(*losses)) : describe(*losses), ""};
 }
 
 }  // namespace
+
+Task<Result<std::vector<LossOfFiles>>> ask_for_loss(Servers* servers, const answers::ClusterStatus* status,
+                                                    std::set<std::uint64_t> lost) {
+  std::vector<LossOfFiles> losses = simulate_loss(*status, lost);
+  const rpc::Array slots(lost.begin(), lost.end());
+  for (std::string next = "0"; !next.empty();) {
+    std::vector<rpc::Value> parameters{slots, next};
+    const Result<rpc::Value> answer = co_await servers->ask("ns.loss", std::move(parameters));
+    MENDFS_CO_TRY(const auto page, rpc::from_answer<answers::LossPage>(answer));
+    add_files(losses, page);
+    next = page.next;
+  }
+  co_return losses;
+}
 
 void add_simulate(CLI::App& app, Choice& choice) {
   CLI::App& group = *app.add_subcommand("simulate", "Predict the effect of a failure, without changing anything.");

@@ -42,6 +42,12 @@ std::set<std::string> old_clients(const std::vector<Participant>& participants, 
   return names;
 }
 
+}  // namespace
+
+Participant participant_of(const OpenSessionInfo& session) {
+  return {.kind = kind_of_client(session.client_name), .name = session.client_name, .release = session.release};
+}
+
 answers::Program describe_participant(const Participant& one) {
   return {.kind = one.kind,
           .name = one.name,
@@ -51,25 +57,16 @@ answers::Program describe_participant(const Participant& one) {
           .newest_level = one.release.newest};
 }
 
-}  // namespace
-
 void UpgradeMethods::add_to(rpc::MethodTable& methods) {
-  methods.add(
-      {.name = "upgrade.status",
-       .signature = "S:",
-       .help =
-           "upgrade.status(): the filesystem's format version (level), the programs with their versions, may_restart "
-           "(the next host) or why_wait, may_finish or why_not_finish. Example: upgrade.status()['level'] -> 17",
-       .handler = [this](const std::vector<rpc::Value>&) { return status(); },
-       .rights = Rights::Status});
-  methods.add(
-      {.name = "upgrade.finish",
-       .signature = "S:,S:b",
-       .help = "upgrade.finish([force]): raises the format version once all programs know the next one. A downgrade is "
-               "then impossible. With force, older mounts and gateways are shut out. After 20 s it answers anyway, and "
-               "names them as not_fenced: call again until is_fenced. Example: upgrade.finish() -> {'level_before': "
-               "17, 'level': 18, 'shut_out': [], 'not_fenced': [], 'is_fenced': True}",
-       .handler = [this](std::vector<rpc::Value> parameters) { return finish(std::move(parameters)); }});
+  methods.add({.name = "upgrade.status",
+               .signature = "S:",
+               .help = kUpgradeStatusHelp,
+               .handler = [this](const std::vector<rpc::Value>&) { return status(); },
+               .rights = Rights::Status});
+  methods.add({.name = "upgrade.finish",
+               .signature = kUpgradeFinishSignature,
+               .help = kUpgradeFinishHelp,
+               .handler = [this](std::vector<rpc::Value> parameters) { return finish(std::move(parameters)); }});
 }
 
 /// What a dataserver said a moment ago may be of the process before a restart.
@@ -108,8 +105,7 @@ Result<std::vector<Participant>> UpgradeMethods::clients() {
   MENDFS_TRY(const std::vector<OpenSessionInfo> sessions, leading_.names.open_sessions());
   std::vector<Participant> found;
   found.reserve(sessions.size());
-  for (const OpenSessionInfo& open : sessions)
-    found.push_back({.kind = kind_of_client(open.client_name), .name = open.client_name, .release = open.release});
+  for (const OpenSessionInfo& open : sessions) found.push_back(participant_of(open));
   return found;
 }
 

@@ -23,7 +23,7 @@ class SlotCalls {
   /// One attempt: as protocol::call_control(). Requires: there is a ring.
   template <class Request>
   Task<Result<typename Request::Reply>> call(Slot slot, Request request, Duration wait) {
-    std::string packed = pack(request);
+    std::string packed = protocol::pack_control_request(request);
     const Result<std::string> answer = co_await exchange(slot, Request::kMethod, std::move(packed), wait);
     co_return protocol::unpack_control_reply<Request>(answer);
   }

@@ -63,13 +63,14 @@ Task<Result<void>> RestoreGate::open() {
   MENDFS_CO_TRY_VOID(read_only_.check());
   MENDFS_CO_TRY(const RestoreRecord last, names_.last_restore());
   if (last.epoch == 0) co_return Result<void>();
-  if (names_.level() >= AcceptRestore::kSince) {
+  if (names_.level() >= kPromisedLevel) {
     Command::Body body = AcceptRestore{};
     const Result<Outcome> outcome = co_await submitter_.submit(std::move(body));
     MENDFS_CO_TRY_VOID(refusal_of(outcome));
     // A restore by hand takes the command back. If this fails, the next checkpoint notes it.
     (void)co_await accept_here(env_.disk, last.epoch);
   } else {
+    // The conversion waits for this, and nothing may be logged before it. run() logs the acceptance afterwards.
     MENDFS_CO_TRY_VOID(co_await accept_here(env_.disk, last.epoch));
     accepted_here_ = last.epoch;
   }
@@ -83,11 +84,8 @@ Task<void> RestoreGate::run() {
     const Result<RestoreRecord> last = names_.last_restore();
     if (!last.ok() || last->epoch == 0 || time_left() > Duration::zero()) continue;
     if (keeps_held_snapshot()) continue;
-    // What only this metaserver knows is logged as soon as the level allows it.
-    if (is_closed() || names_.level() >= AcceptRestore::kSince) {
-      rare_branch<"gate: it opens when its time is over">();
-      (void)co_await open();
-    }
+    rare_branch<"gate: it opens when its time is over">();
+    (void)co_await open();
   }
 }
 

@@ -1,5 +1,6 @@
 #include "metaserver/commit/submitter.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/assert.h"
@@ -145,7 +146,8 @@ bool Submitter::may_propose() const {
 }
 
 Submitter::Batch Submitter::take_batch() {
-  const AtLevel of_state(member_.names().level());
+  // Below kPromisedLevel, the only command is the BeginEpoch that raises the level.
+  const AtLevel of_state(std::max(member_.names().level(), kPromisedLevel));
   Batch batch;
   while (!queue_.empty() && batch.answers.size() < kBatchCountMax) {
     if (since_of(queue_.front().body) > level_in_use()) {

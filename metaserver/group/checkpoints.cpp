@@ -88,7 +88,6 @@ Task<void> Checkpoints::keep_making(Duration every) {
   }
 }
 
-/// NotFound: there is nothing to copy yet.
 Task<Result<std::string>> Checkpoints::make() {
   const Mutex::Lock turn = co_await turn_.lock();
   co_return co_await make_in_turn(std::string());

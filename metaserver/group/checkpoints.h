@@ -24,12 +24,13 @@ class Checkpoints {
       : env_(env), member_(member), kept_(kept), on_restore_(std::move(on_restore)), turn_(env.loop) {}
 
   void add_to(rpc::MethodTable& methods);
+  /// Returns the name of the new checkpoint. NotFound: there is nothing to copy yet.
+  Task<Result<std::string>> make();
   /// Never ends.
   Task<void> keep_making(Duration every);
 
  private:
   using Parameters = std::vector<rpc::Value>;
-  Task<Result<std::string>> make();
   /// Requires: the caller has its turn. `needed`: stays, however old it is.
   Task<Result<std::string>> make_in_turn(std::string needed);
   Task<Result<void>> make_daily(std::string name);

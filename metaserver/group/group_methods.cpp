@@ -117,7 +117,7 @@ Task<Result<Value>> GroupMethods::members(Parameters) {
   answers::GroupMembers out;
   out.leads = is_serving_();
   out.epoch = epoch;
-  out.level = std::uint32_t{level_in_use()};
+  out.level = std::uint32_t{member_.names().level()};
   out.cluster = cluster ? to_string(cluster->cluster) : std::string();
   if (const raft::Replica* replica = member_.replica()) {
     for (const raft::Member& member : replica->configuration().members) {

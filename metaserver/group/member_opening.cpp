@@ -56,8 +56,8 @@ Task<Result<void>> Member::open() {
 }
 
 Result<void> Member::check_level() {
-  // A checkpoint may be of any age: the dataservers know the level.
-  if (names().level() == kFirstLevel || restored_over_ > 0) return {};
+  // The metadata of an earlier release is converted. A checkpoint may be of any age: the dataservers know the level.
+  if (names().level() < kPromisedLevel || restored_over_ > 0) return {};
   return check_release("this metaserver", own_release(), names().level());
 }
 

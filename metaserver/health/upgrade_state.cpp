@@ -11,6 +11,8 @@ namespace {
 
 constexpr std::size_t kParticipantsNamedMax = 10;
 
+}  // namespace
+
 std::string title_of(const Participant& one) {
   return fmt::format("the {} {}{}", one.kind, one.is_server() ? "at " : "", one.name);
 }
@@ -22,8 +24,6 @@ std::string listing_of(std::vector<std::string> parts) {
   }
   return fmt::format("{}", fmt::join(parts, "; "));
 }
-
-}  // namespace
 
 Level UpgradeState::next_level() const {
   const auto knows_more = [this](const Participant& one) { return one.release.newest > level; };

@@ -21,6 +21,11 @@ struct Participant {
   bool is_server() const { return kind == "metaserver" || kind == "dataserver"; }
 };
 
+/// Returns a text such as "the dataserver at h1:2222".
+std::string title_of(const Participant& one);
+/// Joins the first ten parts with semicolons, and counts the others.
+std::string listing_of(std::vector<std::string> parts);
+
 struct UpgradeState {
   Level level = kPromisedLevel;  // the filesystem's
   std::vector<Participant> participants = {};

@@ -281,6 +281,8 @@ class Namespace {
   /// A power cut may have taken write marks. Whether all sessions have set theirs again since this start.
   Result<bool> are_marks_back();
   Result<bool> has_write_marks();
+  /// Returns true if the session has any file open for writing.
+  Result<bool> has_write_marks_of(const SessionId& session);
   /// Above `after`, in their order. SettleCopy ends it.
   Result<std::vector<InodeRecord>> unsettled_copies(InodeNumber after, std::size_t count_max);
   /// Layers above `after` that nobody shares, each with the step that is due.

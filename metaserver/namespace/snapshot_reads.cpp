@@ -206,6 +206,16 @@ Result<bool> Namespace::has_write_marks() {
   return !marked.empty();
 }
 
+Result<bool> Namespace::has_write_marks_of(const SessionId& session) {
+  bool has_any = false;
+  const std::string prefix = keys::write_marks(session);
+  MENDFS_TRY_VOID(state_.scan(prefix, keys::after_prefix(prefix), [&](std::string_view, std::string_view) {
+    has_any = true;
+    return false;
+  }));
+  return has_any;
+}
+
 Result<SeenInode> Namespace::see(InodeNumber number) {
   if (protocol::is_snapshots_directory(number)) return see_snapshots_directory(state_, owner_of_snapshots(number));
   if (protocol::is_in_snapshot(number)) {

@@ -48,11 +48,11 @@ Result<Message> decode_message(std::string_view bytes) {
   Message message;
   if (unpacker.ok()) unpacker.get(level);
   if (level > newest_level()) return too_new("the filesystem", level);
-  // Level 16 has a 1 here. It would apply the log in another way.
+  // An earlier release would apply the log in another way. Level 16 has a 1 here.
   if (!bytes.empty() && level < kPromisedLevel)
     return Error{ErrorCode::Refused, fmt::format("the other metaserver uses format version {} and this one {}: install "
                                                  "the same version of mendfs on all metaservers, and restart them",
-                                                 kFirstLevel, level_in_use())};
+                                                 std::max(level, kFirstLevel), level_in_use())};
   message.level = level;
   unpacker.get(tag);
   unpacker.get(message.group);

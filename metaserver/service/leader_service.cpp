@@ -31,6 +31,7 @@
 #include "metaserver/recovery/leadership.h"
 #include "metaserver/recovery/restorer.h"
 #include "metaserver/rescue/rescue_copier.h"
+#include "metaserver/service/conversion.h"
 #include "metaserver/sessions/lock_keeper.h"
 #include "metaserver/sessions/session_keeper.h"
 #include "metaserver/snapshots/snapshot_answers.h"
@@ -46,6 +47,7 @@ struct LeaderService::Parts {
       : leading(env, member, term, {.self = options.self, .place = options.place}),
         clock(env.loop, leading.names, leading.submitter, leading.read_only),
         gate(env, leading.names, leading.submitter, leading.read_only, clock, options.plan.hold_after_restore),
+        conversion(leading, gate, options.old_callers, options.save_checkpoint),
         calls(leading),
         stale(leading),
         heartbeats(leading, calls, stale),
@@ -127,6 +129,7 @@ struct LeaderService::Parts {
   Leading leading;
   RunningClock clock;
   RestoreGate gate;
+  Conversion conversion;
   SlotCalls calls;
   StaleMetadata stale;
   Heartbeats heartbeats;
@@ -221,12 +224,15 @@ LeaderService::~LeaderService() {
 }
 
 Task<void> LeaderService::begin() {
-  Result<void> begun = co_await begin_epoch();
+  Result<void> begun = co_await parts_->conversion.until_ready([this](std::string reason) { waits_for_ = std::move(reason); });
+  waits_for_ = kOwnWork;
+  if (begun.ok()) begun = co_await begin_epoch();
   // Another member was asked to lead, and may not do it.
   while (begun.code() == ErrorCode::Unavailable && !member_.failure()) {
     co_await sleep_for(env_.loop, timing::kLeadAgainAfter);
     begun = co_await begin_epoch();
   }
+  if (begun.ok() && parts_->leadership.is_leading()) begun = co_await parts_->sessions.end_sessions_of_earlier_releases();
   if (begun.ok()) {
     is_serving_ = true;
     env_.log.info("the metaserver serves address={} epoch={} index={}", options_.self,
@@ -254,8 +260,9 @@ Task<Result<void>> LeaderService::begin_epoch() {
   parts_->leading.submitter.set_epoch(incarnation.epoch);
   parts_->leading.feed.begin(incarnation.epoch, member_.applied());
   MENDFS_CO_TRY_VOID(member_.check_level());
-  // A blank directory may stand in for one that is not mounted, and running mounts would believe a higher level.
-  const Level level = parts_->leading.names.level() == kFirstLevel ? oldest_level() : parts_->leading.names.level();
+  // For metadata of an earlier release, this is the commit point of its conversion. A blank directory gets no higher
+  // level, because it may stand in for one that is not mounted, and running mounts would believe that level.
+  const Level level = std::max(parts_->leading.names.level(), oldest_level());
   // Only a metaserver that is alone answers before it syncs.
   const bool is_log_whole = !member_.is_alone() && member_.restored_over() == 0;
   Command::Body body = BeginEpoch{.start = incarnation.start, .level = level, .is_log_whole = is_log_whole};
@@ -299,10 +306,18 @@ Task<std::string> LeaderService::submit(std::string packed) {
   co_return pack(reply);
 }
 
+bool LeaderService::answers_early(const std::string& method) const {
+  if (member_.names().level() < kPromisedLevel) return parts_->conversion.lets_through(method);
+  // The dataservers for which a leader waits may have other addresses by now.
+  return method == "ring.announce" && waits_for_others();
+}
+
 Task<Result<std::string>> LeaderService::answer(rpc::Call call) {
   auto [promise, future] = make_promise<Result<std::string>>(env_.loop);
   Question question(*this, promise);
-  question.work.spawn(run(&parts_->methods, std::move(call), promise));
+  const Conversion& conversion = parts_->conversion;
+  const bool is_of_conversion = conversion.is_waiting() && conversion.methods().has(call.method);
+  question.work.spawn(run(is_of_conversion ? &conversion.methods() : &parts_->methods, std::move(call), promise));
   co_return co_await future;
 }
 

@@ -14,6 +14,7 @@
 #include "metaserver/group/member.h"
 #include "metaserver/placement/plan_options.h"
 #include "metaserver/raft/types.h"
+#include "metaserver/service/old_callers.h"
 #include "metaserver/sessions/left_open.h"
 #include "rpc/method_table.h"
 #include "rpc/xml.h"
@@ -30,6 +31,8 @@ class LeaderService {
     std::string place;
     /// Answered by every member; they outlive this.
     const rpc::MethodTable& methods_of_all;
+    OldCallers& old_callers;
+    std::function<Task<Result<std::string>>()> save_checkpoint;
     std::function<void()> on_serving;
     Duration keep_left_open = LeftOpen::kKeptFor;  // as in MetaServerOptions
     Redundancy redundancy = {};                    // of a new filesystem
@@ -48,6 +51,8 @@ class LeaderService {
   const std::string& waits_for() const { return waits_for_; }
   /// It has done its own part of the start, and others have to answer.
   bool waits_for_others() const { return waits_for_ != kOwnWork; }
+  /// Returns true if answer() takes this method although the leader does not serve yet.
+  bool answers_early(const std::string& method) const;
 
   /// OutcomeUnknown: this metaserver has ceased to lead meanwhile.
   Task<Result<std::string>> answer(rpc::Call call);

@@ -11,6 +11,7 @@
 #include "metaserver/recovery/group_recovery.h"
 #include "metaserver/rescue/rescuer.h"
 #include "metaserver/service/leader_service.h"
+#include "metaserver/service/old_callers.h"
 #include "metaserver/service/surfstore_methods.h"
 #include "protocol/common/timing.h"
 #include "rpc/client.h"
@@ -32,7 +33,7 @@ HttpReply plain(unsigned status, std::string text) {
 }  // namespace
 
 struct MetaServer::Parts : ConnectionHandler, GuestHandler {
-  Parts(Env& world, MetaServerOptions what) : env(world), options(std::move(what)) {}
+  Parts(Env& world, MetaServerOptions what) : env(world), options(std::move(what)), old_callers(world.loop) {}
 
   Task<Result<void>> open();
   Task<void> lead_when_elected();
@@ -52,6 +53,7 @@ struct MetaServer::Parts : ConnectionHandler, GuestHandler {
 
   Env& env;
   MetaServerOptions options;
+  OldCallers old_callers;
   std::string self;
   std::unique_ptr<Member> member;
   std::unique_ptr<GroupMethods> group_methods;
@@ -113,6 +115,7 @@ Task<Result<void>> MetaServer::Parts::open() {
                                 .ask_here = [this](rpc::Call call) { return answer_as_leader(std::move(call)); }};
   surfstore_methods = std::make_unique<SurfstoreMethods>(env, *member, std::move(hooks));
   surfstore_methods->add_to(methods_of_all);
+  old_callers.add_to(methods_of_all);
   MENDFS_CO_TRY_VOID(co_await member->open());
   is_open = true;
   rescuer->resume();
@@ -149,10 +152,12 @@ Task<void> MetaServer::Parts::keep_group() {
 
 Result<void> MetaServer::Parts::begin_to_lead() {
   MENDFS_TRY_VOID(member->renew_names());
-  LeaderService::Options service_options{
-      .self = self, .place = options.place, .methods_of_all = methods_of_all, .on_serving = [this] {
-        member->changed().notify_all();
-      }};
+  LeaderService::Options service_options{.self = self,
+                                         .place = options.place,
+                                         .methods_of_all = methods_of_all,
+                                         .old_callers = old_callers,
+                                         .save_checkpoint = [this] { return checkpoints->make(); },
+                                         .on_serving = [this] { member->changed().notify_all(); }};
   service_options.keep_left_open = options.keep_left_open;
   service_options.redundancy = {.block_size = options.block_size,
                                 .copy_count = options.copy_count,
@@ -234,9 +239,10 @@ Task<HttpReply> MetaServer::Parts::on_guest(HttpRequest request, Rights rights) 
   if (call->method == "ring.announce" && rights == Rights::All) rescuer->hear_announcement(call->parameters);
   // A leader tells of all its methods.
   const bool is_of_all = methods_of_all.has(call->method) && !(is_serving() && call->method.starts_with("system."));
-  // Those for which a leader waits may have other addresses by now.
-  const bool is_awaited = call->method == "ring.announce" && !is_stopping && service && service->waits_for_others();
-  if (!is_of_all && !is_serving() && !is_awaited) co_return turn_away();
+  if (!is_of_all && !is_serving() && (is_stopping || !service || !service->answers_early(call->method))) {
+    if (member->names().level() < kPromisedLevel) old_callers.hear(*call);
+    co_return turn_away();
+  }
   if (is_of_all) {
     reply.body = co_await methods_of_all.answer(std::move(*call));
   } else {

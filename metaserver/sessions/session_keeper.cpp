@@ -88,6 +88,14 @@ void SessionKeeper::start() {
   scope_.spawn(run());
 }
 
+Task<Result<void>> SessionKeeper::end_sessions_of_earlier_releases() {
+  MENDFS_CO_TRY(const std::vector<OpenSessionInfo> sessions, leading_.names.open_sessions());
+  for (const OpenSessionInfo& session : sessions)
+    if (session.release.newest < kPromisedLevel)
+      MENDFS_CO_TRY_VOID(co_await fence(session.session, std::vector<InodeNumber>()));
+  co_return Result<void>();
+}
+
 Task<Result<void>> SessionKeeper::open(SessionId session, std::string client_name, SessionId follows, Release release) {
   MENDFS_ASSERT(!session.is_zero());  // zero stands for the metaserver itself
   Command::Body body = OpenSession{

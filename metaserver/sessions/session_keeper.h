@@ -43,6 +43,9 @@ class SessionKeeper {
   Result<void> load();
   /// Begins to end those that lapse, and to work off what they leave. Requires: load(), and that this start leads.
   void start();
+  /// Fences the sessions from before the conversion at once. Otherwise a call that has waited for the conversion would
+  /// be carried out, although its mount cannot understand the reply. Requires: start().
+  Task<Result<void>> end_sessions_of_earlier_releases();
 
   bool is_open(const SessionId& session) const { return leases_.is_open(session); }
   /// `follows`: the session of the same client that lapsed, or zero.

@@ -33,7 +33,7 @@ Trailer trailer_of(ByteView tail) {
 
 /// A user's file may hold a copy of a segment, and its bytes may be the last of one.
 std::uint64_t rows_checksum(ByteView rows, const Generation& generation, Position position) {
-  return checksum64(rows, checksum64(bytes_of(pack(generation, kPromisedLevel)), position));
+  return checksum64(rows, checksum64(bytes_of(pack(generation, kFirstNamedLevel)), position));
 }
 
 void put_changes(std::string& out, std::string& last, std::string_view now) {

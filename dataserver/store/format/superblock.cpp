@@ -91,7 +91,7 @@ Result<Superblock> decode(std::string_view content) {
     for (RangeState& state : superblock.ranges) unpacker.get(state.lost_below);
   if (!unpacker.finished()) return damaged;
   if (superblock.level > newest_level()) return too_new("this store", superblock.level);
-  if (superblock.adopted && superblock.level != kFirstLevel)
+  if (superblock.adopted && superblock.level >= kPromisedLevel)
     MENDFS_TRY_VOID(check_release("this dataserver", own_release(), superblock.level));
   if (format < kWithLists) add_first_lists(superblock);
   return superblock;

@@ -61,6 +61,8 @@ class Packer {
     tail_end_ = out_.size();
     if (!(value == T{})) tail_begin_ = tail_end_;
   }
+  /// Makes the value name the packer's level, even if none of its fields is that new.
+  void name_level() { newest_ = level_; }
   std::string take() {
     if (tail_end_ == out_.size()) out_.resize(tail_begin_);
     if (newest_ > kFirstLevel) out_.insert(0, level_mark(newest_));

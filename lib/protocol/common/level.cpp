@@ -37,7 +37,7 @@ Result<void> check_release(std::string_view who, const Release& release, std::ui
     return Error{
         ErrorCode::Refused,
         fmt::format("{} runs {}, and the filesystem has format version {}: install the newer version of mendfs", who,
-                    release.newest == 0 ? "a version before 1.0.0"
+                    release.newest == 0 ? "an earlier version"
                                         : fmt::format("version {}, which knows format versions up to {}",
                                                       release.version, release.newest),
                     level)};

@@ -42,7 +42,7 @@ class ExportWriter {
 
  private:
   FrameChainWriter frames_;
-  Level level_ = kPromisedLevel;
+  Level level_ = kFirstNamedLevel;
 };
 
 struct ExportSummary {
