@@ -58,7 +58,7 @@ Result<fuse::MountPlan> make_plan(const fuse::WorkerSetup& setup) {
 
 /// Returns only if it cannot begin.
 Result<void> work_for(const fuse::Link& keeper) {
-  MENDFS_TRY(const auto setup, unpack<fuse::WorkerSetup>(keeper.receive().value_or(fuse::LinkMessage()).text));
+  MENDFS_TRY(const auto setup, fuse::unpack_setup(keeper.receive().value_or(fuse::LinkMessage()).text));
   MENDFS_TRY(fuse::MountPlan plan, make_plan(setup));
   WorldOptions options;
   options.log_level = setup.log_level;

@@ -8,6 +8,7 @@
 #include <cstring>
 
 #include "base/assert.h"
+#include "protocol/common/fields.h"
 
 namespace mendfs::fuse {
 
@@ -30,6 +31,21 @@ struct Envelope {
 };
 
 }  // namespace
+
+std::string pack_setup(const WorkerSetup& setup) {
+  Packer packer(kPromisedLevel);
+  packer.name_level();
+  packer.put(setup);
+  return packer.take();
+}
+
+Result<WorkerSetup> unpack_setup(std::string_view text) {
+  if (level_of_packed(text) < kPromisedLevel)
+    return Error{ErrorCode::NotSupported,
+                 "a version of mendfs before 2.0.0 has started this mount: unmount it, and mount it again when all "
+                 "servers are upgraded"};
+  return unpack<WorkerSetup>(text);
+}
 
 void Link::send(Word word, const std::string& text, const std::vector<int>& files) const {
   MENDFS_ASSERT(files.size() <= kLinkFilesMax);

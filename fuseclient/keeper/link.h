@@ -5,9 +5,11 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
+#include "base/error.h"
 #include "base/logger.h"
 #include "env/posix/system/file_descriptor.h"
 
@@ -62,6 +64,11 @@ struct WorkerSetup {
     v("is_candidate", is_candidate);
   }
 };
+
+/// The text of Word::Setup names kPromisedLevel, which the keepers of earlier releases do not.
+std::string pack_setup(const WorkerSetup& setup);
+/// Fails with NotSupported, and says what to do, if the keeper is of a release before kPromisedLevel.
+Result<WorkerSetup> unpack_setup(std::string_view text);
 
 struct WorkerTurn {
   bool follows_crash = false;

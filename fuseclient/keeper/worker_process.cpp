@@ -14,8 +14,6 @@
 #include <cstdlib>
 #include <fstream>
 
-#include "protocol/common/fields.h"
-
 namespace mendfs::fuse {
 
 namespace {
@@ -67,7 +65,7 @@ Result<std::unique_ptr<WorkerProcess>> WorkerProcess::start(Program program, con
     return error_from_errno(errno, "make a socket for the worker");
   Link link{FileDescriptor(ends[0])};
   const FileDescriptor other(ends[1]);
-  link.send(Word::Setup, pack(setup, kPromisedLevel));
+  link.send(Word::Setup, pack_setup(setup));
   const pid_t pid = ::fork();
   if (pid < 0) return error_from_errno(errno, "start a worker");
   if (pid == 0) become_worker(program->get(), other.get(), setup.mountpoint, manner);

@@ -5,7 +5,6 @@
 #include <charconv>
 #include <chrono>
 #include <map>
-#include <set>
 #include <utility>
 
 #include "answers/blocks.h"
@@ -23,7 +22,7 @@ namespace {
 constexpr std::uint64_t kBlocksPerPage = 64;
 constexpr std::size_t kLabRequestMax = 8192;
 constexpr std::uint32_t kEventsPerServer = 250;
-constexpr std::size_t kPathsAtOnce = 1000;  // ns.paths and ns.block_paths take no more
+constexpr std::size_t kPathsAtOnce = 1000;  // ns.block_paths takes no more
 /// The daily one is a full copy.
 constexpr Duration kCheckpointWaitMax = std::chrono::seconds(30);
 
@@ -60,25 +59,6 @@ Task<Result<rpc::Value>> events_of_slot(Cluster* cluster, std::uint32_t slot) {
   return cluster->ask(slot, "events.list", std::move(parameters));
 }
 
-Task<Json> paths_of(Backend* backend, std::set<std::uint64_t> inodes) {
-  Json paths = Json::object();
-  for (auto next = inodes.begin(); next != inodes.end();) {
-    rpc::Array wanted;
-    while (next != inodes.end() && wanted.size() < kPathsAtOnce) wanted.emplace_back(std::to_string(*next++));
-    Parameters parameters;
-    parameters.emplace_back(std::move(wanted));
-    // Without a path, the page shows the inode.
-    const auto found = rpc::from_answer<answers::InodePaths>(
-        co_await backend->cluster.ask_metaserver("ns.paths", std::move(parameters)));
-    if (!found) break;
-    for (const auto& entry : *found) {
-      std::string path = co_await visible(&backend->tree, entry.second);
-      if (!path.empty()) paths[entry.first] = std::move(path);
-    }
-  }
-  co_return paths;
-}
-
 struct ServerEvent {
   std::uint32_t slot = 0;
   answers::DamageEvent event;
@@ -94,8 +74,8 @@ Json json_of_event(const ServerEvent& found) {
   return json;
 }
 
-/// Sets the owners of events of dataservers. False if the metaserver does not tell, as that of 1.0.0.
-Task<bool> name_by_blocks(Backend* backend, std::vector<ServerEvent>* events) {
+/// Sets the owners of events of dataservers. If the metaserver does not answer, the page shows the inodes.
+Task<void> name_by_blocks(Backend* backend, std::vector<ServerEvent>* events) {
   for (std::size_t begin = 0; begin < events->size(); begin += kPathsAtOnce) {
     const std::size_t count = std::min(events->size() - begin, kPathsAtOnce);
     rpc::Array places;
@@ -104,7 +84,7 @@ Task<bool> name_by_blocks(Backend* backend, std::vector<ServerEvent>* events) {
     parameters.emplace_back(std::move(places));
     const auto owners = rpc::from_answer<std::vector<answers::BlockOwner>>(
         co_await backend->cluster.ask_metaserver("ns.block_paths", std::move(parameters), kPathsWaitMax));
-    if (!owners || owners->size() != count) co_return false;
+    if (!owners || owners->size() != count) co_return;
     for (std::size_t i = 0; i < count; ++i) {
       const std::string path = (*owners)[i].path.value_or("");
       const std::string kept_in = (*owners)[i].kept_in.value_or("");
@@ -116,7 +96,6 @@ Task<bool> name_by_blocks(Backend* backend, std::vector<ServerEvent>* events) {
       if (!seen.empty()) (*events)[begin + i].owner.path = path;
     }
   }
-  co_return true;
 }
 
 /// Of files that have left the trash early, and of orphans that a census has found. "node": the dataserver that needed
@@ -147,17 +126,14 @@ Answer tell_events(Backend* backend) {
     if (!listed) continue;
     for (const answers::DamageEvent& event : *listed) damage.push_back({slot, event, {}});
   }
-  const bool are_named = co_await name_by_blocks(backend, &damage);
+  co_await name_by_blocks(backend, &damage);
   const Result<Json> of_trash = co_await events_of_trash(&cluster);
   Json events = of_trash ? *of_trash : Json::array();
   Json paths = Json::object();
-  std::set<std::uint64_t> inodes;
   for (const ServerEvent& found : damage) {
-    inodes.insert(found.event.place.inode);
     if (found.owner.path) paths[std::to_string(found.event.place.inode)] = *found.owner.path;
     events.push_back(json_of_event(found));
   }
-  if (!are_named) paths = co_await paths_of(backend, std::move(inodes));
   const Json answer = {{"events", std::move(events)},
                        {"paths", paths},
                        {"silent", std::move(silent)},

@@ -9,7 +9,6 @@
 #include <tuple>
 #include <utility>
 
-#include "base/release.h"
 #include "block/placement.h"
 #include "gateway/files/account.h"
 #include "gateway/files/upload.h"
@@ -35,15 +34,9 @@ protocol::RemoveRequest final_removal_of_folder(InodeNumber parent, const std::s
 
 Error no_folder() { return {ErrorCode::NotDirectory, "what it is to be in is no folder"}; }
 
-/// A gateway of level 17 does not look at the digits, and deletes such a file with its bucket.
-bool is_draft_for_older_gateways(std::string_view name) {
-  constexpr std::string_view kPrefix = ".upload-";
-  return level_in_use() < 18 && name.starts_with(kPrefix) && name.size() == kPrefix.size() + 16;
-}
-
 /// Uploads have such names while they are under way, and are taken away under them.
 Result<void> check_new_name(const Path& path) {
-  if (path.empty() || (!is_draft_name(path.back()) && !is_draft_for_older_gateways(path.back()))) return {};
+  if (path.empty() || !is_draft_name(path.back())) return {};
   return Error{ErrorCode::InvalidArgument, "names such as " + path.back() + " are for unfinished uploads"};
 }
 

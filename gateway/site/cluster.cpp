@@ -28,10 +28,8 @@ Task<Result<rpc::Value>> Cluster::ask_metaserver(std::string method, std::vector
 
 Task<Result<protocol::UserTable>> Cluster::users(std::string known_edition, std::string url, std::string s3_url) {
   std::vector<rpc::Value> parameters{rpc::Value(std::move(known_edition))};
-  if (level_in_use() >= 18) {
-    parameters.emplace_back(std::move(url));
-    parameters.emplace_back(std::move(s3_url));
-  }
+  parameters.emplace_back(std::move(url));
+  parameters.emplace_back(std::move(s3_url));
   MENDFS_CO_TRY(const rpc::Value answer,
                 co_await metaservers_.call(protocol::UserTable::kMethod, std::move(parameters), kAnswerWaitMax));
   const rpc::Bytes* packed = answer.get<rpc::Bytes>();

@@ -77,7 +77,7 @@ struct Dataserver {
   std::string state;  // up, rebuilding or down
   std::int64_t since_ms = 0;
   std::optional<std::string> trouble;
-  std::optional<bool> taken_out;  // by node.stop; 1.0.0 does not tell
+  std::optional<bool> taken_out;  // by node.stop
   bool writable = false;
   bool leaving = false;  // It is being drained or replaced.
   bool is_volatile = false;
@@ -322,9 +322,9 @@ struct ClusterStatus {
   std::uint64_t inodes = 0;
   std::optional<RootSums> sums;
   TrashStatus trash;
-  std::optional<SnapshotsStatus> snapshots;    // 1.0.0 does not tell
-  std::optional<std::vector<JobStatus>> jobs;  // nor this
-  std::optional<RescueStatus> rescue;          // from level 18 on
+  std::optional<SnapshotsStatus> snapshots;
+  std::optional<std::vector<JobStatus>> jobs;
+  std::optional<RescueStatus> rescue;
   std::uint64_t sizes_pending = 0;
   std::uint64_t cuts_pending = 0;
   std::uint64_t epoch = 0;

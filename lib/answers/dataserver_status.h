@@ -37,7 +37,7 @@ struct DataserverIdentity {
   std::uint32_t slot_count = 0;
   std::string generation;
   bool adopted = false;
-  std::optional<std::string> directory;  // of its store; 1.0.0 does not tell
+  std::optional<std::string> directory;  // of its store
   std::optional<std::string> unit;       // of systemd, if it runs as one
   std::optional<Membership> membership;  // set once it is adopted
 

@@ -113,7 +113,7 @@ struct Redundancy {
   std::uint32_t copies = 0;
   std::uint32_t write_min = 0;
   std::uint32_t block_size = 0;
-  std::uint32_t stripe_size = 0;  // 0: a metaserver of 1.0.0, whose stripe is the block
+  std::uint32_t stripe_size = 0;
   bool audit = true;
   std::string survives;
   std::string warning;

@@ -3,7 +3,6 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
-#include "base/reason.h"
 #include "env/clock_sync.h"
 #include "env/future.h"
 #include "rpc/answer.h"
@@ -12,8 +11,6 @@ namespace mendfs::answers {
 namespace {
 
 Task<Dataserver> refreshed(Loop& loop, const StatusCalls* calls, Dataserver server, ClockLook metaserver) {
-  // A metaserver of 1.0.0 only quotes what the dataserver has said.
-  if (!server.taken_out) server.taken_out = received_reason("", server.trouble.value_or("")) == Reason::TakenOut;
   const Result<Address> address = parse_address(server.address);
   if (server.is_down() || !address.ok()) co_return server;
   const WallTime begun = loop.wall_now();

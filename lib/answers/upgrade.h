@@ -56,7 +56,7 @@ struct UpgradeStatus {
 struct FinishedUpgrade {
   std::uint32_t level_before = 0;
   std::uint32_t level = 0;
-  bool is_fenced = true;  // 1.0.0 does not tell, and is not asked again
+  bool is_fenced = true;  // If it is false, the caller asks again.
   std::vector<std::string> shut_out;
   std::vector<std::string> not_fenced;
 

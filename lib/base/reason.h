@@ -25,7 +25,6 @@ enum class Reason : std::uint8_t {
 std::string_view name_of(Reason reason);
 
 /// The reason of an error that another program has sent. A name that is not known here means None.
-/// A server of 1.0.0 sends no name, so its sentence decides if `name` is empty.
-Reason received_reason(std::string_view name, std::string_view sentence);
+Reason received_reason(std::string_view name);
 
 }  // namespace mendfs

@@ -51,8 +51,7 @@ class Striping {
   constexpr BlockIndex stripe_end(BlockIndex block) const { return block - in_stripe(block) + stripe_blocks(); }
 
   constexpr bool operator==(const Striping&) const = default;
-  /// For the fields() of its owner. With stripes of one block, the number is just that of the columns. Level 17 knows
-  /// no others, and refuses them.
+  /// For the fields() of its owner. With stripes of one block, the number is just that of the columns.
   std::uint32_t& packed() { return packed_; }
 
  private:

@@ -195,11 +195,6 @@ Task<Result<void>> Filesystem::clone(Uuid offer, HandleId target, protocol::Clon
   return parts_->cloner.clone(offer, target, use);
 }
 
-Task<Result<DataMap>> Filesystem::map_top(HandleId handle, std::uint64_t offset) {
-  MENDFS_CO_TRY(std::shared_ptr<Handle> found, parts_->handles.find(handle));
-  co_return co_await parts_->holes.map_layers(found->file->ref(), 1, offset);
-}
-
 Task<Result<DataMap>> Filesystem::map_layers(Attributes file, std::size_t layer_count, std::uint64_t offset) {
   return parts_->holes.map_layers(ref_of(file), layer_count, offset);
 }

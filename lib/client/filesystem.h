@@ -152,10 +152,9 @@ class Filesystem {
   Result<Uuid> offer(HandleId source);
   /// The empty file gets the bytes of the offered one, without a copy. Refusals: protocol::CloneRequest.
   Task<Result<void>> clone(Uuid offer, HandleId target, protocol::CloneUse use = protocol::CloneUse::Copy);
-  /// Where the top of a file has blocks of its own, from `offset` on: also those that it has made holes.
-  Task<Result<DataMap>> map_top(HandleId handle, std::uint64_t offset);
-  /// The same for the top and the layers below it, `layer_count` in all. Unavailable: not all dataservers tell now, or
-  /// the attributes are old. Requires: layer_count > 0.
+  /// Says where the first `layer_count` layers of a file, counted from its top, have blocks from `offset` on. Blocks
+  /// that they have made holes count too. Unavailable: not all dataservers tell now, or the attributes are old.
+  /// Requires: layer_count > 0.
   Task<Result<DataMap>> map_layers(protocol::Attributes file, std::size_t layer_count, std::uint64_t offset);
   // What the dataservers have of a file, also beyond its end. Unavailable: not all of them tell now.
   Task<Result<DataMap>> map_stored(HandleId handle, std::uint64_t offset);

@@ -74,7 +74,7 @@ void Filesystem::Succession::lose_bytes(const std::set<InodeNumber>& files) {
   parts_.handles.cut_off(files);
 }
 
-/// Fails only if this program is too old. Then the keeper tries the one that is installed.
+/// Fails only if this program cannot work with the metaserver's release. The keeper then tries the installed program.
 Task<Result<protocol::OpenSessionRequest::Answer>> Filesystem::Succession::open_session(
     protocol::OpenSessionRequest request) {
   std::vector<SessionId>& unfenced = parts_.note.unfenced;
@@ -244,14 +244,8 @@ Task<Result<void>> Filesystem::Succession::fence(SessionId dead) {
     const auto answer = co_await parts_.meta.try_call(request, parts_.loop.now() + timing::kMetaCallTimeout);
     if (answer) co_return Result<void>();
     const bool is_passing = answer.code() == ErrorCode::Unavailable || answer.code() == ErrorCode::OutcomeUnknown;
-    if (!is_passing) {
-      MENDFS_CO_TRY(const bool may_write, co_await is_open(dead));
-      // A metaserver of 1.0.0 lets the session lapse, and tells the dataservers with its next heartbeat.
-      if (!may_write && level_in_use() < 18) {
-        co_await sleep_for(parts_.loop, timing::kHeartbeatTimeout);
-        co_return Result<void>();
-      }
-    }
+    // This question fails if the filesystem has shut this program out, which no further attempt would change.
+    if (!is_passing) MENDFS_CO_TRY_VOID(co_await is_open(dead));
     co_await retry.pause();
   }
 }

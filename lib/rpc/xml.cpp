@@ -395,7 +395,7 @@ Result<Value> parse_reply(std::string_view xml) {
   const bool is_ours =
       fault_code > 0 && fault_code <= std::numeric_limits<std::uint8_t>::max() && to_string(code) != "Unknown";
   if (!is_ours) return Error{ErrorCode::Malformed, std::string("a fault that is not of mendfs: ") + fault_text};
-  return Error{code, received_reason(reason_name_in(xml), fault_text), fault_text};
+  return Error{code, received_reason(reason_name_in(xml)), fault_text};
 }
 
 }  // namespace mendfs::rpc

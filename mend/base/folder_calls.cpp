@@ -83,7 +83,12 @@ Result<FolderReply> ask_through_mount(const std::string& typed, FolderRequest re
     const int folder = ::open(top.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (folder < 0) continue;
     request.path = path.lexically_relative(top).string();
-    if (level_in_use() < newest_level()) (void)ask_at(folder, "");
+    // The answer to an empty request tells the mount's level, before anything is changed.
+    const Result<FolderReply> greeting = ask_at(folder, "");
+    if (greeting.code() == ErrorCode::NotSupported) {
+      ::close(folder);
+      return greeting.error();
+    }
     std::string* const to = destination_in(request.operation);
     const Result<void> is_near = to != nullptr ? begin_path_at(top, *to) : Result<void>();
     Result<FolderReply> reply = is_near.ok() ? ask_at(folder, pack(request)) : is_near.error();

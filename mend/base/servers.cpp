@@ -10,6 +10,7 @@
 #include "answers/group.h"
 #include "answers/rescue.h"
 #include "env/future.h"
+#include "protocol/common/level.h"
 #include "protocol/control/control_call.h"
 #include "rpc/answer.h"
 #include "rpc/client.h"
@@ -81,6 +82,7 @@ Task<MetaserverView> ask_for_view(Servers* servers, Address address) {
 /// What the metaservers say while none of them serves.
 struct Election {
   std::optional<Address> winner;
+  bool does_winner_answer = false;
   std::string why_no_leader;
   std::vector<Address> best_first;
 };
@@ -96,7 +98,10 @@ Task<Election> ask_who_is_elected(Servers* servers, std::vector<Address> members
   for (const MetaserverView& view : views) {
     election.best_first.push_back(view.address);
     const Result<Address> named = parse_address(view.status.leader);
-    if (view.status.role == "leader") election.winner = view.address;
+    if (view.status.role == "leader") {
+      election.winner = view.address;
+      election.does_winner_answer = true;
+    }
     if (!election.winner && named.ok()) election.winner = *named;
     if (election.why_no_leader.empty()) election.why_no_leader = view.status.why_no_leader;
     silent += view.silence;
@@ -143,6 +148,8 @@ Task<Result<rpc::Value>> Servers::call(Address server, std::string method, std::
 Task<Result<rpc::Value>> Servers::call_metaserver(std::string method, std::vector<rpc::Value> parameters,
                                                   Duration timeout) {
   const protocol::Search search = co_await metaservers_.find_leader(loop_.now() + kAskTimeout);
+  if (search == protocol::Search::Found && metaservers_.level() < kPromisedLevel)
+    co_return earlier_release(metaserver());
   use_level(metaservers_.level());
   std::vector<Address> able{metaservers_.leader()};
   Election election;
@@ -156,8 +163,10 @@ Task<Result<rpc::Value>> Servers::call_metaserver(std::string method, std::vecto
     std::erase(able, *election.winner);
     able.insert(able.begin(), *election.winner);
   }
-  if (search == protocol::Search::Found) timeout = std::max(timeout, kLeaderTimeout);
-  Result<rpc::Value> answer = co_await call(able.front(), method, parameters, timeout);
+  // A leader that waits for the conversion answers some calls too, after it has waited for each missing server.
+  const bool asks_leader = search == protocol::Search::Found || election.does_winner_answer;
+  const Duration first_timeout = asks_leader ? std::max(timeout, kLeaderTimeout) : timeout;
+  Result<rpc::Value> answer = co_await call(able.front(), method, parameters, first_timeout);
   if (election.winner && answer.reason() == Reason::NoKey)
     co_return Error{ErrorCode::NotPermitted,
                     fmt::format("the metaserver at {} leads, and this user lacks the cluster key to ask it from here: "

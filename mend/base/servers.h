@@ -29,7 +29,7 @@ class Servers {
   /// Before a request is packed. Any call to the metaserver does the same.
   Task<void> learn_level();
   /// Asks the metaserver that leads what it knows, which takes a moment. Unavailable: nobody answers. Refused: it
-  /// answers no, and says why. NotSupported: it is of an older version, which lacks the method.
+  /// answers no, and says why. NotSupported: it is of an older version, which lacks the method or is before 2.0.0.
   Task<Result<rpc::Value>> ask(std::string method, std::vector<rpc::Value> parameters = {});
   /// Has the metaserver change something, which may take as long as other servers need. Errors as above; also
   /// OutcomeUnknown: it may have been done.

@@ -51,6 +51,7 @@ Task<Result<std::vector<Address>>> find_all_dataservers(Servers* servers, std::v
 
 Task<Result<protocol::RescueCopies>> ask_for_backups(Servers* servers, Address dataserver) {
   std::vector<rpc::Value> parameters;
+  // With the level mark of pack_control_request(), this call would convert the directory of an earlier release.
   parameters.emplace_back(rpc::Bytes{pack(protocol::ListRescueRequest())});
   MENDFS_CO_TRY(
       const rpc::Value answer,

@@ -19,7 +19,7 @@ namespace mendfs::mend {
 namespace {
 
 constexpr auto kNewEventsEvery = std::chrono::seconds(1);
-constexpr std::size_t kPathsAtOnce = 1000;  // ns.paths and ns.block_paths take no more
+constexpr std::size_t kPathsAtOnce = 1000;  // ns.block_paths takes no more
 
 struct EventOptions {
   bool as_json = false;
@@ -41,7 +41,7 @@ class EventReader {
  private:
   Task<Result<rpc::Value>> ask_slot(answers::Dataserver slot);
   Task<std::vector<TokenEvent>> ask_for_token_uses(answers::Dataserver slot);
-  Task<bool> name_by_blocks(std::vector<NamedDamage>* events);
+  Task<void> name_by_blocks(std::vector<NamedDamage>* events);
   Task<void> name(std::vector<NamedDamage>* events, const answers::ClusterStatus* status);
 
   Servers& servers_;
@@ -74,8 +74,8 @@ Task<std::vector<TokenEvent>> EventReader::ask_for_token_uses(answers::Dataserve
   co_return events;
 }
 
-/// False if the metaserver does not tell, as that of 1.0.0.
-Task<bool> EventReader::name_by_blocks(std::vector<NamedDamage>* events) {
+/// If the metaserver does not answer, the events name their inodes.
+Task<void> EventReader::name_by_blocks(std::vector<NamedDamage>* events) {
   for (std::size_t begin = 0; begin < events->size(); begin += kPathsAtOnce) {
     const std::size_t count = std::min(events->size() - begin, kPathsAtOnce);
     rpc::Array some;
@@ -84,35 +84,17 @@ Task<bool> EventReader::name_by_blocks(std::vector<NamedDamage>* events) {
     parameters.emplace_back(std::move(some));
     const Result<rpc::Value> answer = co_await servers_.ask("ns.block_paths", std::move(parameters));
     const auto owners = rpc::printable_answer<std::vector<answers::BlockOwner>>(answer);
-    if (!owners.ok() || owners->size() != count) co_return false;
+    if (!owners.ok() || owners->size() != count) co_return;
     for (std::size_t i = 0; i < count; ++i) (*events)[begin + i].owner = (*owners)[i];
   }
-  co_return true;
 }
 
 Task<void> EventReader::name(std::vector<NamedDamage>* events, const answers::ClusterStatus* status) {
   std::map<std::string, std::string> clients;
   for (const answers::Session& session : status->sessions) clients[session.session] = session.client;
-  std::set<std::string> inodes;
-  for (NamedDamage& event : *events) {
+  for (NamedDamage& event : *events)
     if (event.session && clients.contains(*event.session)) event.client = clients[*event.session];
-    inodes.insert(std::to_string(event.place.inode));
-  }
-  const bool are_named = co_await name_by_blocks(events);
-  if (are_named) co_return;
-  for (auto next = inodes.begin(); next != inodes.end();) {
-    rpc::Array some;
-    while (next != inodes.end() && some.size() < kPathsAtOnce) some.emplace_back(*next++);
-    std::vector<rpc::Value> parameters;
-    parameters.emplace_back(std::move(some));
-    // Without a path, an event names the inode.
-    const auto paths =
-        rpc::printable_answer<answers::InodePaths>(co_await servers_.ask("ns.paths", std::move(parameters)));
-    if (!paths.ok()) continue;
-    for (NamedDamage& event : *events)
-      if (const auto path = paths->find(std::to_string(event.place.inode)); path != paths->end() && !event.owner.path)
-        event.owner.path = path->second;
-  }
+  co_await name_by_blocks(events);
 }
 
 Task<Result<std::string>> EventReader::read(bool as_json) {
@@ -145,7 +127,7 @@ Task<Result<std::string>> EventReader::read(bool as_json) {
     trash_seen_ = event.found_ns;
     lines.add(event);
   }
-  // A metaserver of 1.0.0 has none.
+  // An error here must not lose the events above, which count as seen.
   const auto mounts = rpc::from_answer<answers::MountEvents>(co_await servers_.ask("mount.events"));
   if (mounts.ok())
     for (const answers::MountEvent& event : mounts->events)

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "answers/status_report.h"
+#include "base/release.h"
 #include "cli/known_metaservers.h"
 #include "env/addresses.h"
 #include "mend/base/answer.h"
@@ -41,12 +42,25 @@ Task<Result<answers::StatusReport>> ask_status(Servers* servers) {
   co_return status;
 }
 
+Task<bool> is_conversion_awaited(Servers* servers, std::string leader) {
+  Result<Address> address = parse_address(leader);
+  if (!address.ok()) co_return false;
+  const Result<rpc::Value> answer = co_await servers->glance_at(std::move(*address), "meta.members");
+  const auto group = rpc::from_answer<answers::GroupMembers>(answer);
+  co_return group.ok() && !group->cluster.empty() && group->level < kPromisedLevel;
+}
+
 /// Any metaserver knows who of them is missing, also if none leads.
 Task<Outcome> show_why_down(Servers* servers, Error error, bool as_json) {
   const auto group = co_await servers->ask("meta.status");
   const auto members = rpc::printable_answer<answers::GroupStatus>(group);
-  const std::string page =
-      !members.ok() ? "No metaserver answers\n" : "No metaserver serves\n" + describe_followers(*members);
+  std::string page = members.ok() ? "No metaserver serves\n" : "No metaserver answers\n";
+  if (members.ok()) {
+    // To the leader, a member that runs the earlier version looks as if it were down and had to be started.
+    const bool awaits_conversion = co_await is_conversion_awaited(servers, members->leader);
+    page += awaits_conversion ? "The filesystem waits for its conversion. `mend upgrade status` lists all servers.\n"
+                              : describe_followers(*members);
+  }
   Outcome outcome{kExitNoAnswer, page, error.message};
   if (!as_json) co_return outcome;
   nlohmann::ordered_json json{{"state", "down"}, {"error", error.message}};

@@ -7,9 +7,11 @@
 #include <filesystem>
 #include <memory>
 #include <set>
+#include <string>
 #include <utility>
 #include <vector>
 
+#include "base/release.h"
 #include "mend/base/answer.h"
 #include "mend/base/commands.h"
 #include "mend/base/keepers.h"
@@ -52,10 +54,12 @@ std::string describe_program(const answers::Program& program) {
 }
 
 std::string describe_conversion(const answers::UpgradeStatus& upgrade) {
-  return fmt::format(
-      "The filesystem has format version {}, and serves nothing until it is converted. The earlier version can still "
-      "be started.\n{}.\n",
-      upgrade.level, upgrade.may_finish ? "The conversion begins now" : "At present, " + upgrade.why_not_finish);
+  std::string lines =
+      fmt::format("The filesystem has format version {}, and serves nothing until it is converted.", upgrade.level);
+  if (upgrade.may_finish) return lines + "\nThe conversion begins now.\n";
+  // The log of level 16 has been replayed into records that its own release cannot read.
+  if (upgrade.level > kFirstLevel) lines += " The earlier version can still be started.";
+  return lines + fmt::format("\nAt present, {}.\n", upgrade.why_not_finish);
 }
 
 std::string describe_rolling_upgrade(const answers::UpgradeStatus& upgrade) {
@@ -199,7 +203,7 @@ Task<Result<answers::FinishedUpgrade>> finish_and_wait(Servers* servers, bool is
   co_return done;
 }
 
-Outcome unfinished(const Error& error, bool as_json) {
+Outcome refusal_to_finish(const Error& error, bool as_json) {
   Outcome outcome = complain(error);
   if (error.code == ErrorCode::OutcomeUnknown) outcome.complaint += "; it may be done: see mend upgrade status";
   if (as_json) outcome.output = print({{"error", outcome.complaint}});
@@ -209,7 +213,7 @@ Outcome unfinished(const Error& error, bool as_json) {
 Task<Outcome> finish_upgrade(Servers* servers, UpgradeOptions options) {
   Result<MissingServers> missing = MissingServers();
   if (options.is_without_missing) missing = co_await find_missing_servers(servers);
-  if (!missing.ok()) co_return unfinished(missing.error(), options.as_json);
+  if (!missing.ok()) co_return refusal_to_finish(missing.error(), options.as_json);
   if (!missing->addresses.empty() && !options.is_sure) {
     const char* const complaint = "nothing was changed: --yes converts the filesystem without these servers";
     const nlohmann::ordered_json json{{"error", complaint}, {"consequence", missing->consequence}};
@@ -217,7 +221,7 @@ Task<Outcome> finish_upgrade(Servers* servers, UpgradeOptions options) {
   }
   const Result<answers::FinishedUpgrade> done =
       co_await finish_and_wait(servers, options.is_forced, missing->addresses);
-  if (!done.ok()) co_return unfinished(done.error(), options.as_json);
+  if (!done.ok()) co_return refusal_to_finish(done.error(), options.as_json);
   Outcome outcome;
   outcome.output =
       options.as_json ? print(json_of_answer(*done)) : missing->consequence + describe_finish(for_terminal(*done));
@@ -238,32 +242,44 @@ std::string describe_upgrade_briefly(const answers::UpgradeStatus& upgrade) {
 
 void add_upgrade(CLI::App& app, Choice& choice) {
   auto options = std::make_shared<UpgradeOptions>();
-  CLI::App& group = *app.add_subcommand("upgrade", "Upgrade host by host while the files stay in use.");
+  CLI::App& group = *app.add_subcommand(
+      "upgrade",
+      "Upgrade mendfs to a new version. From 2.0.0 on, you upgrade host by host while the files stay in use. An "
+      "upgrade from an earlier version takes one planned stop: unmount everywhere, stop all gateways and servers, and "
+      "start them with the new version. They convert the filesystem by themselves once all servers run it.");
   group.require_subcommand(1);
-  CLI::App& status =
-      add_command(group, "status", "Show the versions in use, and whether the next host may restart.", choice);
+  CLI::App& status = add_command(
+      group, "status",
+      "Show the versions in use, and whether the next host may restart. During the planned stop of an upgrade from "
+      "before 2.0.0, the command shows what the conversion waits for.",
+      choice);
   status.add_flag("--json", options->as_json, "Print JSON");
   status.footer("Exit code: 0 the next host may be restarted; 1 not yet; 2 no metaserver answers.");
   status.callback(
       [options, &choice] { choice.run = [options](Servers& servers) { return show_upgrade(&servers, *options); }; });
   CLI::App& mounts = *group.add_subcommand(
-      "mounts", "Switch this machine's mounts to the installed version. Programs keep their open files and locks.");
+      "mounts",
+      "Switch this machine's mounts to the installed version. Programs keep their open files and locks. "
+      "A mount of a version before 2.0.0 cannot be switched: unmount it, and mount it again.");
   mounts.add_option("mountpoint", options->mountpoints, "The mounts to switch (default: all)");
   mounts.add_flag("--json", options->as_json, "Print one line of JSON per mount");
   mounts.footer("Exit code: 0 all mounts run the installed version; 1 some still run their previous version.");
   mounts.callback([options, &choice] { choice.run_alone = [options] { return upgrade_mounts(*options); }; });
 
-  CLI::App& finish =
-      add_command(group, "finish",
-                  "Switch the cluster to the new format version. A downgrade is impossible afterwards. While servers "
-                  "or mounts still run the old version, the command refuses and lists them.",
-                  choice);
+  CLI::App& finish = add_command(
+      group, "finish",
+      "Switch the cluster to the new format version. A downgrade is impossible afterwards. While servers "
+      "or mounts still run the old version, the command refuses and lists them. The conversion from a version "
+      "before 2.0.0 needs this command only to give up unsent writes or missing servers.",
+      choice);
   finish.add_flag("--force", options->is_forced,
-                  "Lock out mounts and gateways that run the old version. Servers must still be upgraded first");
+                  "Lock out mounts and gateways that run the old version. Their unsent writes are lost. Servers must "
+                  "still be upgraded first");
   CLI::Option* const without_missing =
       finish.add_flag("--without-missing", options->is_without_missing,
                       "Convert a filesystem from before 2.0.0 without the servers that do not answer. The command "
-                      "shows what their loss would cost. Their directories are converted if they return");
+                      "shows what their loss would cost, and needs --yes. Their directories are converted if they "
+                      "return");
   finish.add_flag("--yes", options->is_sure, "Confirm --without-missing")->needs(without_missing);
   finish.add_flag("--json", options->as_json, "Print JSON");
   finish.callback(

@@ -90,12 +90,7 @@ Task<Outcome> give_keys(Servers* servers, UserOptions options, bool is_new) {
     parameters.emplace_back(rpc::Array(options.buckets.begin(), options.buckets.end()));
   }
   const auto user = rpc::from_answer<answers::User>(co_await servers->change(std::move(method), std::move(parameters)));
-  if (!user.ok()) {
-    Outcome refusal = complain(user.error());
-    if (user.code() == ErrorCode::Refused && (options.access_key || options.secret_key) && level_in_use() < 18)
-      refusal.complaint += ". More kinds of keys can be chosen after `mend upgrade finish`";
-    co_return refusal;
-  }
+  if (!user.ok()) co_return complain(user.error());
   Outcome outcome;
   if (is_new) outcome.complaint = co_await warn_of_home(servers, *user);
   nlohmann::ordered_json json = json_of_user(for_terminal(*user));

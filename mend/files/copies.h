@@ -29,7 +29,7 @@ struct LocatedFile {
   std::vector<Layer> below = {};           // as in protocol::FileRef, without cuts
   std::uint32_t shared_from = UINT32_MAX;  // others lie on this layer, too, and so on all below it
   ClusterId cluster = {};
-  /// By data number, of the top and the layers: the newest cut. A metaserver of 1.0.0 tells none of layers.
+  /// By data number, of the top and the layers: the newest cut.
   std::map<InodeNumber, std::uint64_t> cuts = {};
 
   InodeNumber number_of(std::uint32_t layer) const {

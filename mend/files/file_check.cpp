@@ -89,10 +89,7 @@ Task<Result<LocatedFile>> locate(Servers* servers, std::string path) {
   std::vector<rpc::Value> parameters{rpc::text_or_bytes(path)};
   const auto answer = co_await servers->ask("ns.locate", std::move(parameters));
   if (!answer.ok()) co_return about(path, answer.error());
-  MENDFS_CO_TRY(LocatedFile file, read_located(path, *answer));
-  // No answer has told the level, and below this one the layout would be sent without its stripe.
-  if (file.layout.stripe_blocks > 1) use_level(18);
-  co_return file;
+  co_return read_located(path, *answer);
 }
 
 Task<Result<std::uint64_t>> mend_run(Servers* servers, const LocatedFile* file, Slot slot, InodeNumber data_number,

@@ -183,9 +183,6 @@ Task<Outcome> set_redundancy(Servers* servers, SetOptions options) {
   const auto answer = co_await servers->change("ns.set_redundancy", std::move(parameters));
   const auto kept = rpc::printable_answer<answers::Redundancy>(answer);
   if (!kept.ok()) co_return complain(about(options.path, kept.error()));
-  if ((options.stripe_size || options.audit) && kept->stripe_size == 0)
-    co_return complain(
-        {ErrorCode::NotSupported, "the stripe and the audit can be set only after `mend upgrade finish`"});
   const Result<std::optional<protocol::FolderReply>> limits = co_await set_quota_and_trash(servers, options);
   if (!limits.ok())
     co_return complain(
@@ -201,7 +198,7 @@ Task<Outcome> set_redundancy(Servers* servers, SetOptions options) {
   }
   std::string lines = fmt::format("{}: copies {}, write-min {}, block size {}: {}\n", options.path, kept->copies,
                                   kept->write_min, size_text(kept->block_size), kept->survives);
-  lines += fmt::format("stripe {}, audit {}\n", size_text(std::max(kept->stripe_size, kept->block_size)),
+  lines += fmt::format("stripe {}, audit {}\n", size_text(kept->stripe_size),
                        kept->audit ? "on: a read checks all copies" : "off: a read checks one copy, and the scrub all");
   if (folder) lines += describe_settings(*folder) + describe_retention(*folder, options.settings.trash.has_value());
   if (!trash_warning.empty()) lines += "warning: " + trash_warning + "\n";

@@ -12,7 +12,7 @@
 
 namespace mendfs::mend {
 
-/// `status` is the leader's present one. `lost` has server IDs.
+/// `status` is the leader's answer to ring.status, and `lost` holds the IDs of the dataservers.
 Task<Result<std::vector<LossOfFiles>>> ask_for_loss(Servers* servers, const answers::ClusterStatus* status,
                                                     std::set<std::uint64_t> lost);
 

@@ -105,6 +105,20 @@ Task<Result<void>> check_leader_is_current(Servers* servers, const ClusterView* 
                               servers->metaserver(), status.read_only));
 }
 
+/// A leader of an earlier release and one that waits for the conversion both refuse some questions. A plan would take
+/// that for a cluster without a leader.
+Task<Result<void>> check_format_version(Servers* servers) {
+  const Result<rpc::Value> answer = co_await servers->ask("upgrade.status");
+  if (answer.code() == ErrorCode::NotSupported) co_return answer.error();
+  const auto upgrade = rpc::printable_answer<answers::UpgradeStatus>(answer);
+  if (!upgrade.ok()) co_return Result<void>();
+  if (upgrade->level < kPromisedLevel)
+    co_return Error(ErrorCode::Refused,
+                    "nothing was changed, because the filesystem is not converted yet: `mend upgrade status` says what "
+                    "the conversion waits for. Type this again afterwards");
+  co_return check_release("this host", own_release(), upgrade->level);
+}
+
 Task<Result<void>> check_own_name(Setup* setup) {
   Address own{setup->host.name, kMetaserverPort};
   const Time deadline = setup->world.loop().now() + kFetchMax;
@@ -181,6 +195,7 @@ Task<Result<std::string>> run_init(Setup* setup) {
   known.add({{host.name, kMetaserverPort}});
   const std::unique_ptr<Network> network = setup->world.network_with(host.key.value_or(fresh));
   Servers servers(setup->world.loop(), *network, {known.addresses, "of this host"});
+  if (!host.known.addresses.empty()) MENDFS_CO_TRY_VOID(co_await check_format_version(&servers));
   ClusterView view = co_await look_for_filesystem(&servers, &host);
   MENDFS_CO_TRY_VOID(co_await check_leader_is_current(&servers, &view));
   MENDFS_CO_TRY(const HostPlan plan, plan_init(host, fresh, view, setup->options.restores));
@@ -246,10 +261,7 @@ Task<Result<std::string>> run_join(Setup* setup) {
   MENDFS_CO_TRY(const Grant grant, co_await fetch_key(&setup->world, token));
   const std::unique_ptr<Network> network = setup->world.network_with(grant.key);
   Servers servers(setup->world.loop(), *network, {grant.metaservers, "named by the token"});
-  const auto upgrade = rpc::from_answer<answers::UpgradeStatus>(co_await servers.ask("upgrade.status"));
-  if (upgrade.ok()) {
-    MENDFS_CO_TRY_VOID(check_release("this host", own_release(), static_cast<Level>(upgrade->level)));
-  }
+  MENDFS_CO_TRY_VOID(co_await check_format_version(&servers));
   Invitation invitation{grant.key, {}};
   MENDFS_CO_TRY(const HostPlan plan,
                 co_await look_and_plan(&servers, &host, token.server, &invitation, grant.metaservers));

@@ -5,7 +5,6 @@
 #include <set>
 #include <utility>
 
-#include "base/release.h"
 #include "gateway/s3/store/buckets.h"
 #include "gateway/s3/wire/cors.h"
 
@@ -100,7 +99,6 @@ Outcome answer_get_cors(Call& call) {
 }
 
 Outcome answer_put_cors(Call& call) {
-  if (level_in_use() < 18) co_return fault(kNotImplemented, "CORS rules work only after `mend upgrade finish`");
   protocol::SetXattrRequest request;
   request.name = kCorsName;
   MENDFS_CO_TRY(request.value, co_await call.read_text());

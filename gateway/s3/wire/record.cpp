@@ -4,7 +4,6 @@
 #include <array>
 #include <utility>
 
-#include "base/release.h"
 #include "base/text.h"
 #include "gateway/s3/wire/fault.h"
 #include "protocol/meta/snapshot_numbers.h"
@@ -74,8 +73,7 @@ std::string write_record(const Record& record) {
                 {"upload", record.upload_id},
                 {"key", record.key},
                 {"location", record.location}};
-  if (level_in_use() >= 18 && record.size && record.metadata.contains("content-encoding"))
-    fields["size"] = std::to_string(*record.size);
+  if (record.size && record.metadata.contains("content-encoding")) fields["size"] = std::to_string(*record.size);
   std::erase_if(fields, [](const auto& field) { return field.second.empty(); });
   for (const auto& [name, value] : record.metadata) fields.emplace(std::string(kMetadataPrefix) + name, value);
   for (const auto& [name, value] : record.tags) fields.emplace(std::string(kTagPrefix) + name, value);

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "client/base/retry.h"
+#include "protocol/common/level.h"
 #include "protocol/common/timing.h"
 
 namespace mendfs::client {
@@ -103,6 +104,8 @@ Task<MetaClient::Reply> MetaClient::ask_once(std::string method, std::string pac
   Result<protocol::MetaReply> reply = unpack<protocol::MetaReply>(*raw);
   const Level level = reply ? reply->level : level_of_packed(*raw);
   if (level > newest_level()) co_return shut_out(level);
+  // Such a metaserver has refused the session, with advice that suits only a rolling upgrade.
+  if (level < kPromisedLevel && epoch_ == 0) co_return earlier_release(to_string(leader_.metaservers().leader()));
   if (!reply)
     co_return Error{ErrorCode::Malformed,
                     to_string(leader_.metaservers().leader()) + " is no metaserver of this version"};

@@ -105,8 +105,6 @@ class FileWrites {
   void commit(std::uint64_t end) { stored_end_ = std::max(stored_end_, end); }
   /// A message has left its queue.
   void settle();
-  /// Others are told of all that was written, committed or not.
-  void show_all() { growths_.clear(); }
   void record_change() { ++change_count_; }
   void record_fsync();
 

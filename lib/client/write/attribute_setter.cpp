@@ -115,7 +115,6 @@ Task<Result<void>> AttributeSetter::set_by_itself(File file, SetAttributesReques
   MENDFS_ASSERT(file->metadata.is_locked() && !file->is_being_cut());
   const std::optional<std::uint64_t> size = request.size;
   const auto cuts_unreported = [&] { return size && *size < file->size() && file->attributes().size < file->size(); };
-  if (cuts_unreported() && level_in_use() < 18) writer_.expect_cut(file);
   // The version that a truncate to nothing may leave needs the time of the last write.
   if (cuts_unreported() || (size == 0U && file->size() > 0 && file->is_to_report()))
     MENDFS_CO_TRY_VOID(co_await reporter_.send_report(file, false, Reporter::Asked::ByNobody, condition));

@@ -205,7 +205,7 @@ Task<bool> Sender::is_full(Delivery* delivery) {
   co_return is_late && !full_disks_.is_being_freed(range, loop_.now());
 }
 
-/// Without a leader nothing is purged yet, so silence counts as yes. A refusal, as from an older leader, counts as no.
+/// Without a leader nothing is purged yet, so silence counts as yes. A refusal counts as no.
 Task<bool> Sender::is_space_being_freed(Range range, Duration waited) {
   std::vector<rpc::Value> parameters;
   parameters.emplace_back(std::int64_t{static_cast<std::uint32_t>(range)});

@@ -87,9 +87,6 @@ class Writer {
    private:
     File file_;
   };
-  /// This mount is about to cut the file. The metaserver must know of all bytes that there are to cut, or they would
-  /// come back when the file grows: those on their way count as committed. From level 18 on, the truncate tells it.
-  void expect_cut(const File& file) { file->writes_.show_all(); }
   /// This mount has cut the file: forgets what is queued beyond `size`.
   void cut(const File& file, std::uint64_t size);
   /// Files were deleted: writes that are refused for want of space are worth trying again.

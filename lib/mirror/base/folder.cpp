@@ -100,8 +100,6 @@ const Snapshot* with_key(const std::vector<Snapshot>& all, const std::optional<S
 }
 
 Task<Result<Folder>> Folder::open(Loop& loop, client::Filesystem& files, std::string path, IfMissing if_missing) {
-  if (level_in_use() < kStreamLevel)
-    co_return Error{ErrorCode::NotSupported, "this needs format version 18: run mend upgrade finish first"};
   if (!path.starts_with('/')) co_return Error{ErrorCode::InvalidArgument, path + ": a path begins with a slash here"};
   const std::vector<std::string> names = steps_of(path);
   Folder folder(loop, files, std::move(path));
@@ -137,7 +135,9 @@ std::string Folder::path_below(std::size_t depth) const {
   return below;
 }
 
-std::uint32_t Folder::tag() const { return static_cast<std::uint32_t>(checksum64(bytes_of(pack(cluster_)), inode_)); }
+std::uint32_t Folder::tag() const {
+  return static_cast<std::uint32_t>(checksum64(bytes_of(pack(cluster_, kStreamLevel)), inode_));
+}
 
 Task<Result<void>> Folder::lock() {
   client::LockWish wish;

@@ -21,6 +21,7 @@ namespace mendfs::mirror {
 
 using protocol::SnapshotKey;
 
+/// Streams, notes and their checksums are packed at this level, so they stay the same when a site is upgraded.
 constexpr Level kStreamLevel = 18;
 constexpr std::uint32_t kPieceSizeMax = 512u << 10;
 /// Folders lie at most this deep.

@@ -27,6 +27,13 @@ Error too_new(std::string_view what, Level level) {
                                           what, level, newest_level())};
 }
 
+Error earlier_release(std::string_view metaserver) {
+  return {ErrorCode::NotSupported,
+          fmt::format("the metaserver at {} runs a version of mendfs before 2.0.0, which this program cannot work "
+                      "with: upgrade all servers first, in one planned stop",
+                      metaserver)};
+}
+
 Error unreadable(Level level) {
   if (level > newest_level()) return too_new("a packed value", level);
   return {ErrorCode::Malformed, "a packed value is cut short, too long or impossible"};

@@ -18,6 +18,8 @@ inline Level level_of_packed(std::string_view bytes) { return take_level_mark(by
 
 /// Returns a Refused error that says what to do, for a `what` whose level is above newest_level().
 Error too_new(std::string_view what, Level level);
+/// Returns a NotSupported error that says what to do about a metaserver that serves below kPromisedLevel.
+Error earlier_release(std::string_view metaserver);
 /// Says why a value with this level in its mark did not unpack: too_new(), or Malformed.
 Error unreadable(Level level);
 /// Fails with Refused, and says what to do, if `who` runs a release that does not work at a filesystem's `level`.

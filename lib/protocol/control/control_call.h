@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "env/network.h"
+#include "protocol/common/fields.h"
 #include "protocol/control/control.h"
 #include "rpc/client.h"
 

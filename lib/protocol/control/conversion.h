@@ -5,6 +5,7 @@
 
 #include <vector>
 
+#include "base/release.h"
 #include "block/types.h"
 #include "protocol/control/control.h"
 

@@ -1,4 +1,4 @@
-// How a metaserver has layers merged (docs/decisions/0030-layers.md). From level 18 on. The rules of control.h apply.
+// How a metaserver has layers merged (docs/decisions/0030-layers.md). The rules of control.h apply.
 #pragma once
 
 #include <cstdint>

@@ -1,6 +1,6 @@
 // Rescue copies: the metadata on dataservers, for the day when all metaservers have lost their disks
-// (docs/decisions/0039-rescue-copies.md). A copy is an export and the log behind it. The leader writes them, from level
-// 18 on, and a blank metaserver reads them. Else as control.h.
+// (docs/decisions/0039-rescue-copies.md). A copy is an export and the log behind it. The leader writes them, and a
+// blank metaserver reads them. Else as control.h.
 #pragma once
 
 #include <cstdint>
@@ -12,8 +12,6 @@
 #include "protocol/common/fields.h"
 
 namespace mendfs::protocol {
-
-constexpr Level kRescueSince = 18;
 
 /// Names a change for ever. Its index alone does not: after a restore, other changes get the same indexes.
 struct ChangeMark {

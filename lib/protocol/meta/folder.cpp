@@ -123,6 +123,11 @@ std::string pack_answer(const Result<FolderReply>& reply) {
 
 Result<FolderReply> unpack_answer(std::string_view packed) {
   MENDFS_TRY(MetaReply answer, unpack<MetaReply>(packed));
+  // Only a mount can answer like this, because `mend` asks no metaserver of such a level.
+  if (answer.level < kPromisedLevel)
+    return Error{ErrorCode::NotSupported,
+                 "the mount runs a version of mendfs before 2.0.0, which this program cannot work with: unmount it, "
+                 "upgrade all servers, and mount it again"};
   use_level(answer.level);
   if (answer.code != ErrorCode::Ok) return Error{answer.code, std::move(answer.message)};
   return unpack<FolderReply>(answer.body);

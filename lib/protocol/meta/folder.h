@@ -360,6 +360,7 @@ struct FolderRequest {
 
 /// A reply or a refusal travels as a packed MetaReply.
 std::string pack_answer(const Result<FolderReply>& reply);
+/// Fails with NotSupported if the answer comes from a release before kPromisedLevel.
 Result<FolderReply> unpack_answer(std::string_view packed);
 
 }  // namespace mendfs::protocol

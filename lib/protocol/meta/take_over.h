@@ -7,7 +7,7 @@ namespace mendfs::protocol {
 
 /// The caller goes on with the mount that had the session `before`. After an upgrade that is its own session. Any other
 /// one belongs to a worker that has died: it is fenced now, and the answer comes when it can write no more.
-/// Idempotent. A metaserver of 1.0.0 does not know the method, and lets that session lapse.
+/// Idempotent.
 struct TakeOverRequest {
   static constexpr const char* kMethod = "fs.take_over";
   static constexpr bool kMayChange = false;

@@ -49,8 +49,8 @@ struct UserRecord {
   }
 };
 
-/// The packed answer of kMethod, whose parameter is the edition that the caller has. From level 18 on, two URLs of
-/// the gateway follow: that of its main port, and that of S3 or "".
+/// The packed answer of kMethod, whose parameter is the edition that the caller has. Two URLs of the gateway
+/// follow: that of its main port, and that of S3 or "".
 struct UserTable {
   static constexpr const char* kMethod = "user.table";
   /// The edition begins with this until the first user is added, and is just this until the first share is.

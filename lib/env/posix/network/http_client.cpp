@@ -42,7 +42,7 @@ Error unavailable(const Address& server, std::string why, Reason reason = Reason
 
 Error turned_away(const Address& server, const http::response<http::string_body>& reply) {
   const auto name = reply[kReasonField];
-  return unavailable(server, reply.body(), received_reason({name.data(), name.size()}, reply.body()));
+  return unavailable(server, reply.body(), received_reason({name.data(), name.size()}));
 }
 
 Error nobody_listens() { return {ErrorCode::Unavailable, Reason::NobodyListens, "nobody listens there"}; }

@@ -106,6 +106,7 @@ class FakeDataserver : public ConnectionHandler, public protocol::BlockService {
 struct FakeNamespace {
   std::uint64_t epoch = 1;
   std::uint32_t leader = 0;  // the member of the group that serves
+  Level level = kLevel;      // below kPromisedLevel, the metaserver is of an earlier release and opens no session
   std::uint64_t log_index = 0;
   std::uint64_t durable = 0;
   std::set<std::uint64_t> kept_epochs;  // earlier ones, of which nothing was lost

@@ -105,6 +105,7 @@ std::string FakeMetaserver::answer_now(const std::string& packed) {
   if (!kIsByItself) ++names_.calls;
   MetaReply reply;
   reply.epoch = names_.epoch;
+  reply.level = names_.level;
   const CallHeader& call = request->call;
   constexpr bool kOpensSession = std::is_same_v<Request, OpenSessionRequest>;
   if (!kOpensSession && names_.sessions.count(call.session) == 0) {
@@ -132,6 +133,7 @@ std::string FakeMetaserver::answer_now(const std::string& packed) {
 }
 
 Result<OpenSessionRequest::Answer> FakeMetaserver::handle(const OpenSessionRequest& request) {
+  MENDFS_TRY_VOID(check_release("this client", request.release, names_.level));
   names_.sessions.insert(request.call.session);
   OpenSessionRequest::Answer answer;
   answer.cluster = {7, 7};

@@ -1,6 +1,7 @@
 // A mount follows the metaserver that leads.
 #include <catch2/catch.hpp>
 
+#include "client/base/ledger.h"
 #include "tests/unit/lib/client/mounted.h"
 
 namespace mendfs::client {
@@ -40,6 +41,24 @@ struct Group {
   FakeCluster cluster{3};
   std::unique_ptr<Filesystem> filesystem;
 };
+
+TEST_CASE("a mount fails at once if the leader runs an earlier release, even one that waits", "[client][leader]") {
+  const bool waits = GENERATE(false, true);
+  FakeCluster cluster{3};
+  cluster.names.level = kPromisedLevel - 1;
+  Options options;
+  options.metaservers = {cluster.metaserver_address()};
+  std::vector<std::uint64_t> memory(1024);
+  Ledger ledger(memory);
+  Env& env = cluster.client().env();
+  Filesystem filesystem(env.loop, env.network, env.random, env.log, options);
+
+  const Result<void> mounted = cluster.run(filesystem.mount(ledger, waits), 2s);
+  REQUIRE(mounted.code() == ErrorCode::NotSupported);
+  CHECK_THAT(mounted.error().message, Catch::Contains("127.0.0.1:1111 runs a version of mendfs before 2.0.0") &&
+                                          Catch::Contains("upgrade all servers first"));
+  CHECK(cluster.names.sessions.empty());
+}
 
 TEST_CASE("a mount that knows one member finds the leader, and names all", "[client][leader]") {
   Group group;

@@ -3,6 +3,7 @@
 #include <catch2/catch.hpp>
 #include <random>
 #include <string>
+#include <string_view>
 #include <type_traits>
 
 #include "protocol/block/map_data.h"
@@ -78,6 +79,15 @@ T filled(std::uint64_t seed) {
   Filler filler(seed);
   filler.fill(value);
   return value;
+}
+
+/// The marks are not compared, because a mark may name a higher level than the newest field of its value has.
+template <class T>
+bool is_packed_as(const T& value, std::string_view bytes) {
+  const std::string packed = pack(value, take_level_mark(bytes));
+  std::string_view again = packed;
+  (void)take_level_mark(again);
+  return again == bytes;
 }
 
 struct Everything {
@@ -188,13 +198,13 @@ TEMPLATE_TEST_CASE("random and flipped bytes never harm", "[fields]", Everything
     // Small numbers make counts that fit, so that the unpacking gets further.
     for (char& c : bytes) c = static_cast<char>(random() % 3 == 0 ? random() : random() % 3);
     const Result<TestType> value = unpack<TestType>(bytes);
-    if (value.ok()) REQUIRE(pack(*value) == bytes);
+    if (value.ok()) REQUIRE(is_packed_as(*value, bytes));
 
     std::string damaged = pack(filled<TestType>(random()));
     if (damaged.empty()) continue;
     damaged[random() % damaged.size()] ^= static_cast<char>(1u << (random() % 8));
     const Result<TestType> other = unpack<TestType>(damaged);
-    if (other.ok()) REQUIRE(pack(*other) == damaged);
+    if (other.ok()) REQUIRE(is_packed_as(*other, damaged));
   }
 }
 

@@ -69,6 +69,17 @@ TEST_CASE("a folder request with an unknown operation, or without its end, is ma
   CHECK(unpack<FolderRequest>(packed).code() == ErrorCode::Malformed);
 }
 
+TEST_CASE("the answer of a mount of an earlier release is refused with advice", "[folder]") {
+  const auto answer_at = [](Level level) {
+    const AtLevel of_mount(level);
+    return pack_answer(FolderReply());
+  };
+  CHECK(unpack_answer(answer_at(kPromisedLevel)).ok());
+  const Result<FolderReply> old = unpack_answer(answer_at(kPromisedLevel - 1));
+  REQUIRE(old.code() == ErrorCode::NotSupported);
+  CHECK_THAT(old.error().message, Catch::Contains("before 2.0.0") && Catch::Contains("mount it again"));
+}
+
 TEST_CASE("an operation on a folder says whether it only reads", "[folder]") {
   using Operations = std::vector<FolderOperation>;
   for (const auto& read :

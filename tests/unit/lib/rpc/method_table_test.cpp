@@ -62,7 +62,7 @@ TEST_CASE_METHOD(TableFixture, "errors of handlers and unknown methods arrive as
   CHECK(unknown.error().message.find("'no.such'") != std::string::npos);
 }
 
-TEST_CASE_METHOD(TableFixture, "refusals have their reason, and the words that programs of 1.0.0 look for", "[rpc]") {
+TEST_CASE_METHOD(TableFixture, "refusals have their reason and a sentence", "[rpc]") {
   const Error unknown = ask("no.such").error();
   CHECK(unknown.reason == Reason::NoSuchMethod);
   CHECK_THAT(unknown.message, Catch::StartsWith("there is no method '"));

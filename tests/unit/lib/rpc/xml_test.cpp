@@ -84,17 +84,14 @@ TEST_CASE("a fault keeps its reason, whatever its sentence says", "[rpc]") {
     CHECK(fault.reason() == sent.reason);
     CHECK(fault.error().message == sent.message);
   }
-  CHECK(received_reason("OfALaterVersion", "there is no method 'x'") == Reason::None);
+  CHECK(received_reason("OfALaterVersion") == Reason::None);
 }
 
-TEST_CASE("a fault of 1.0.0 gets its reason from its sentence", "[rpc]") {
-  const auto reason_of = [](const std::string& sentence) {
-    const std::string fault = write_fault({ErrorCode::NotFound, sentence});
-    return parse_reply(fault.substr(0, fault.find("<!--"))).reason();
-  };
-  CHECK(reason_of("there is no method 'x': system.listMethods lists those there are") == Reason::NoSuchMethod);
-  CHECK(reason_of("'x' is for those who have the filesystem's key: root") == Reason::NoRights);
-  CHECK(reason_of("there is no such file") == Reason::None);
+TEST_CASE("a fault that names no reason keeps its code, and its sentence decides nothing", "[rpc]") {
+  const std::string xml = write_fault({ErrorCode::NotFound, "there is no method 'x'"});
+  const Result<Value> fault = parse_reply(xml.substr(0, xml.find("<!--")));
+  CHECK(fault.code() == ErrorCode::NotFound);
+  CHECK(fault.reason() == Reason::None);
 }
 
 TEST_CASE("faults of other programs are Malformed", "[rpc]") {

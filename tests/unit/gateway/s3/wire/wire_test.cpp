@@ -1,7 +1,6 @@
 #include <catch2/catch.hpp>
 #include <random>
 
-#include "base/release.h"
 #include "tests/fuzz/s3_parsers.h"
 
 namespace mendfs::gateway::s3 {
@@ -177,16 +176,16 @@ TEST_CASE("a record vouches only for the bytes that it was made for", "[s3]") {
   CHECK(read_parts(most, 1).empty());
 }
 
-TEST_CASE("a record has the size of encoded bytes only from level 18 on", "[s3]") {
+TEST_CASE("a record has the size of encoded bytes, and one without a size is still read", "[s3]") {
   Record record;
   record.size = 5;
   record.metadata = {{"content-encoding", "br"}};
-  ProgramLevels levels;
-  const WithLevels with(levels);
-  levels.in_use = 17;
-  CHECK_FALSE(read_record(write_record(record), "").size.has_value());
-  levels.in_use = 18;
   CHECK(read_record(write_record(record), "").size.value_or(0) == 5);
+
+  record.size.reset();
+  const Record without_size = read_record(write_record(record), "");
+  CHECK_FALSE(without_size.size.has_value());
+  CHECK(without_size.metadata == record.metadata);
 }
 
 TEST_CASE("fields that ask for what is not there are refused", "[s3]") {

@@ -226,9 +226,6 @@ TEST_CASE_METHOD(NetworkFixture, "a request without an answer by its deadline ha
 TEST_CASE_METHOD(NetworkFixture, "a server that turns a request away gives its reason", "[posix]") {
   CHECK(post("/out", "in any words").reason() == Reason::TakenOut);
   CHECK(post("/busy", "in any words").reason() == Reason::None);
-  // Servers of 1.0.0 have only these sentences.
-  CHECK(post("/busy", "taken out by node.stop: node.start takes it in again\n").reason() == Reason::TakenOut);
-  CHECK(post("/busy", "it wants the filesystem's key: run mend join").reason() == Reason::NoKey);
 }
 
 TEST_CASE_METHOD(NetworkFixture, "where nobody listens is Unavailable, and a restarted server is found", "[posix]") {
