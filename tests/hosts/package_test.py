@@ -157,6 +157,31 @@ class Package(InstalledScenario):
         self.assertEqual(h1.type("cat /etc/mendfs/gateway.conf"), "mine\n")
         h1.type("cmp /etc/mendfs/dataserver.conf /usr/share/mendfs/conf/dataserver.conf")
 
+    def test_an_upgrade_from_before_2_0_0_tells_of_the_planned_stop(self):
+        [h1] = self.machines("h1")
+        h1.set_up(f"mend init {DISKS}")
+        self.until_well(h1)
+        h1.type("mount -t tmpfs none /usr/share && mkdir -p /usr/share/mendfs/conf /run/systemd/system && "
+                "cp /etc/mendfs/*.conf /usr/share/mendfs/conf")
+        for name in ("systemctl", "deb-systemd-invoke"):
+            h1.type(f"rm -f /usr/sbin/{name}; cat > /usr/sbin/{name}; chmod +x /usr/sbin/{name}",
+                    '#!/bin/sh\necho "$*" >> /run/calls\n')
+
+        def said(arguments):
+            done = h1.attempt(f"sh -s {arguments}", (ROOT / "debian/mendfs.postinst").read_text())
+            self.assertEqual(done.returncode, 0, done.stderr)
+            return done.stderr
+        running = h1.processes()
+        for version in ("0.1.0", "1.0.0", "1.1.0"):
+            warning = said(f"configure {version}")
+            self.assertIn(f"the upgrade from {version} takes one planned stop", warning)
+        page = re.search(r"/usr/share/doc/mendfs/(\S+)", warning)[1]
+        self.assertIn("planned stop", (ROOT / page).read_text())
+        for arguments in ("configure ''", "configure 2.0.0", "configure 10.0.0", "abort-upgrade 1.1.0"):
+            self.assertEqual(said(arguments), "", arguments)
+        self.assertEqual(set(h1.type("cat /run/calls").splitlines()), {"--system daemon-reload"})
+        self.assertEqual(h1.processes(), running)
+
     def test_no_settings_are_written_before_the_disks_are_synced(self):
         [h1] = self.machines("h1")
         h1.type("ln -s /bin/false /usr/sbin/sync")

@@ -21,6 +21,13 @@ def options_of(program):
     return set(long + positional) - {"help", "version", "config"}
 
 
+class Version(unittest.TestCase):
+    def test_the_programs_the_package_and_the_changelog_have_the_same(self):
+        version = subprocess.check_output([cluster.BIN / "mend", "--version"], text=True).split()[1]
+        self.assertEqual((PACKAGING.parent / "debian/changelog").read_text().split()[1], f"({version})")
+        self.assertRegex((PACKAGING.parent / "CHANGELOG.md").read_text(), rf"(?m)^## {re.escape(version)}\b")
+
+
 class Settings(unittest.TestCase):
     def test_each_option_is_in_the_settings_file(self):
         # The service sets the last two itself.
