@@ -13,6 +13,12 @@ def content_of(size, seed=0):
     return b"".join(b"%6d%9d\n" % (seed, line) for line in range(size // 16 + 1))[:size]
 
 
+def digests_in(store):
+    """Returns the SHA-256 of each file in a server's directory. Each start makes the file `lock`, which is left out."""
+    return {str(path.relative_to(store)): path.is_file() and hashlib.sha256(path.read_bytes()).hexdigest()
+            for path in store.rglob("*") if path.name != "lock"}
+
+
 def manifest_of(root, without=None):
     """Path -> what lstat(2), readlink(2), getxattr(2) and read(2) tell. Times of access only where looking here does not
     change them: those of a mount with noatime, and not of directories and symlinks. `without`: a folder of the root."""

@@ -143,7 +143,7 @@ class Server(Process):
     def healthy(self):
         if not self.alive():
             raise AssertionError(f"{self.name} has ended:\n{self.last_words()}")
-        # A metaserver works before it serves. Those of earlier versions have only /health.
+        # A metaserver works before it serves, as during a conversion. Those of earlier versions have only /health.
         status = http_status(self.port, "/ready") if "metaserver" in map(os.path.basename, self.command) else 404
         return (http_status(self.port, "/health") if status == 404 else status) == 200
 
