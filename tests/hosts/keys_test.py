@@ -49,7 +49,6 @@ class Keys(HostScenario):
         # Nobody else gets in, and each hears why.
         other = system.key_file("other", secrets.token_hex(32))
         self.assertIn("it has another key", self.refused_mount(system, ["--key", other]))
-        # The mend of 1.0.0 looks for these words.
         self.assertIn("it wants the filesystem's key", self.refused_mount(system, []))
         done = subprocess.run([*system.network["c"].enter, BIN / "mend", "status", "--metaserver", f"m:{META_PORT}"],
                               capture_output=True, text=True, timeout=DEADLINE)

@@ -12,6 +12,7 @@ from cluster import BIN, Scenario, eventually
 from processes import DEADLINE
 
 NOT_FOUND = 2  # the code of a fault
+LEADER = {"leads": True, "epoch": "1", "level": 19, "members": []}
 
 
 def mend(metaserver, *arguments):
@@ -21,10 +22,18 @@ def mend(metaserver, *arguments):
     return done.returncode, done.stdout, done.stderr
 
 
+class FakeServer(xmlrpc.server.SimpleXMLRPCServer):
+    """A server of mendfs names the reason of a fault in a comment behind it."""
+
+    def _marshaled_dispatch(self, *arguments):
+        reply = super()._marshaled_dispatch(*arguments)
+        return reply + b"<!-- reason: NoSuchMethod -->\r\n" if b"there is no method" in reply else reply
+
+
 class Advice(Scenario):
     def serve(self, methods):
         """Starts a fake server, and returns its port."""
-        server = xmlrpc.server.SimpleXMLRPCServer(("127.0.0.1", 0), logRequests=False)
+        server = FakeServer(("127.0.0.1", 0), logRequests=False)
         server.register_instance(methods)
         self.addCleanup(server.server_close)
         threading.Thread(target=server.serve_forever, daemon=True).start()
@@ -62,7 +71,7 @@ class Advice(Scenario):
             eventually(lambda: "Dataserver 1 was taken out" in mend(system.metaserver.port, "status")[1], "it is seen")
             slots = system.status()["slots"]
             self.assertEqual([slot["taken_out"] for slot in slots], [False, True])
-            self.assertIn("node.start", slots[1]["trouble"], "programs of 1.0.0 look for this word")
+            self.assertIn("node.start", slots[1]["trouble"])
             dataserver.node.start()
         eventually(lambda: not system.status()["slots"][1]["taken_out"], "it is back")
 
@@ -97,7 +106,7 @@ class Advice(Scenario):
         class Older:
             def _dispatch(self, method, _):
                 if method == "meta.members":
-                    return {"leads": True, "epoch": "1", "members": []}
+                    return LEADER
                 raise xmlrpc.client.Fault(NOT_FOUND, f"there is no method '{method}': system.listMethods lists those")
 
         port = self.serve(Older())
@@ -109,11 +118,23 @@ class Advice(Scenario):
                 self.assertIn("runs an older version of mendfs than this mend: restart the servers", complaint)
         self.assertEqual(json.loads(mend(port, "status", "--json")[1])["state"], "unknown")
 
+    def test_a_metaserver_from_before_the_planned_stop(self):
+        class Earlier:
+            def _dispatch(self, method, _):
+                return LEADER | {"level": 18} if method == "meta.members" else {}
+
+        port = self.serve(Earlier())
+        for command in (["status"], ["upgrade", "status"], ["upgrade", "finish"]):
+            with self.subTest(command=command):
+                code, _, complaint = mend(port, *command)
+                self.assertEqual(code, 2)
+                self.assertRegex(complaint, "before 2.0.0.* one planned stop")
+
     def test_a_dataserver_that_refuses_a_scrub(self):
         class Refusing:
             def _dispatch(self, method, _):
                 if method == "meta.members":
-                    return {"leads": True, "epoch": "1", "members": []}
+                    return LEADER
                 if method == "ring.status":
                     return {"slots": [{"slot": 0, "address": f"127.0.0.1:{port}"}]}
                 raise xmlrpc.client.Fault(NOT_FOUND, self.sentence)

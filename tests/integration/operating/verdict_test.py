@@ -478,7 +478,7 @@ class ScriptedServer(xmlrpc.server.SimpleXMLRPCServer):
         self.hides_keys = False
         self.slot = {"slot": 0, "address": f"127.0.0.1:{self.port}", "state": "up", "leaving": True}
         self.status = {"cluster": "1" * 32, "slots": [self.slot]}
-        self.answer("meta.members", {"leads": True, "epoch": 1, "level": 17, "members": []})
+        self.answer("meta.members", {"leads": True, "epoch": 1, "level": 19, "members": []})
         self.answer("ring.status", self.status)
 
     def answer(self, method, *answers):
