@@ -279,8 +279,24 @@ class Return(InstalledScenario):
         self.assertEqual(self.metaservers(h3), ["h1:1111", "h2:1111", "h3:1111"])
         self.check_files(h3)
 
-    def test_hosts_that_the_first_release_has_set_up(self):
-        """scripts/upgrade-check names its programs. Without them, only the settings are as it wrote them."""
+    def convert_without(self, machine, missing):
+        """The programs of this source have just been started on the directories of a release before 2.0.0."""
+        def state():
+            return json.loads(machine.attempt("mend upgrade status --json").stdout or "{}")
+
+        def is_converted():
+            machine.attempt("mend upgrade finish --without-missing --yes")
+            return state().get("level", 0) >= 19
+        eventually(lambda: {one["name"] for one in state().get("programs", []) if not one["answers"]} == missing,
+                   "the conversion waits only for the missing host")
+        complaint = machine.attempt("mend status").stderr
+        for address in missing:
+            self.assertIn(f"{address} does not answer", complaint)
+        eventually(is_converted, "the filesystem is converted")
+
+    def test_hosts_that_an_earlier_release_has_set_up(self):
+        """scripts/upgrade-check names its programs, and one host then loses its system disk during the planned stop.
+        Without those programs, only the settings are as 1.0.0 wrote them."""
         h1, h2, h3 = machines = self.machines("h1", "h2", "h3")
         old = os.environ.get("MENDFS_OLD_BIN")
         for machine in machines if old else []:
@@ -290,10 +306,10 @@ class Return(InstalledScenario):
         filesystem = h1.type("sed -n 's/^filesystem //p' /etc/mendfs/metaservers").strip()
         for name, lines in FIRST_SETTINGS.items():
             text = "\n".join(lines).format(filesystem) + "\n"
-            if old:
-                self.assertCountEqual(h1.type(f"grep '^[^#]' /etc/mendfs/{name}").splitlines(), text.splitlines())
-            else:
+            if not old:
                 h1.path(f"/etc/mendfs/{name}").write_text(text)
+            elif "1.0.0" in h1.type("mend --version"):
+                self.assertCountEqual(h1.type(f"grep '^[^#]' /etc/mendfs/{name}").splitlines(), text.splitlines())
         for machine in (h2, h3):
             machine.set_up(f"mend join {token} /media/a")
         self.store_files(h2)
@@ -304,6 +320,8 @@ class Return(InstalledScenario):
         h3.reinstall()
         for machine in machines:
             machine.switch_on()
+        if old:
+            self.convert_without(h2, {"h3:1111", "h3:2222"})
         eventually(lambda: "h3:1111" in h1.attempt("cat /var/lib/mendfs/metaservers-*").stdout, "h1 has heard of h3")
         self.stores(h2)
         self.assertIn("is dataserver 3 again", h3.set_up(f"mend join {token} /media/a"))
@@ -311,8 +329,6 @@ class Return(InstalledScenario):
 
         h2.type("mend server drain h1:2223 --wait")
         self.assertIn("/media/b is no disk of this host any more", h1.set_up(f"mend join {token} /media/a"))
-        if old:
-            eventually(lambda: h2.attempt("mend upgrade finish").returncode == 0, "the upgrade ends", LONG_DEADLINE)
         self.until_rescued(h2)
         for machine in machines:
             machine.switch_off()

@@ -15,20 +15,25 @@ SSHD = "/usr/sbin/sshd"
 class Site:
     """A cluster, and the settings of an sshd that finds its `mend`. Its files lie in the cluster's directory."""
 
-    def __init__(self, system, name):
+    def __init__(self, system, name, programs=BIN):
         self.system, self.name, self.mnt = system, name, system.mnt
         self.home = system.directory / "ssh"
         self.home.mkdir(0o700)
         for key in ("host", "user"):
             subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", self.home / key], check=True)
         self.authorize()
-        self.metaserver = str(system.metaserver.port)
+        self.metaserver = ",".join(str(server.port) for server in system.metaservers)
         self.settings = self.home / "sshd_config"
-        self.settings.write_text(
-            f"HostKey {self.home}/host\nAuthorizedKeysFile {self.home}/authorized\nStrictModes no\nUsePAM no\n"
-            f"PidFile none\nSetEnv PATH={BIN}:/usr/bin:/bin MENDFS_METASERVER={self.metaserver}\n")
+        self.install(programs)
         if os.geteuid() == 0:
             os.makedirs("/run/sshd", exist_ok=True)
+
+    def install(self, programs):
+        """From now on, this site's commands and its sshd run the `mend` of that folder."""
+        self.programs = programs
+        self.settings.write_text(
+            f"HostKey {self.home}/host\nAuthorizedKeysFile {self.home}/authorized\nStrictModes no\nUsePAM no\n"
+            f"PidFile none\nSetEnv PATH={programs}:/usr/bin:/bin MENDFS_METASERVER={self.metaserver}\n")
 
     def authorize(self, options=""):
         (self.home / "authorized").write_text(f"{options} {(self.home / 'user.pub').read_text()}")
@@ -43,7 +48,7 @@ class Site:
         return f"ssh -F {shlex.quote(str(self.home / 'config'))}"
 
     def command(self, *words):
-        return [str(BIN / "mend"), "--metaserver", self.metaserver, *map(os.fspath, words)]
+        return [str(self.programs / "mend"), "--metaserver", self.metaserver, *map(os.fspath, words)]
 
     def mend(self, *words, **options):
         options.setdefault("stdout", subprocess.PIPE)

@@ -1,48 +1,28 @@
-"""This release and the next one (tests/next), host by host, while files are written and checked.
-
-scripts/upgrade-check runs the first test with the last release and this one.
-"""
+"""This release and the next one (tests/next), host by host, while files are written and checked."""
 
 import errno
 import json
 import os
-import pathlib
 import re
-import subprocess
 
 import cluster
 from checked_load import CheckedLoad
-from cluster import BIN, Scenario, eventually
-from everything import Histories, change_plain, fill_plain
-from manifest import manifest_of
-from processes import DEADLINE, Mount, Server
+from cluster import BIN, eventually
+from everything import Histories
+from processes import Server
+from upgrades import UpgradeScenario, install
 
-# With the programs of the last release, these are the new ones.
-OLD, NEW = (pathlib.Path(os.environ["MENDFS_OLD_BIN"]), BIN) if "MENDFS_OLD_BIN" in os.environ else (BIN, BIN / "next")
+OLD, NEW = BIN, BIN / "next"
 LEVEL_MAGIC = b"\xff\xff\xff\xffLv\xfe"
 # What mend says during an election, or while a server is slow.
 PASSING = re.compile("does not answer|does not lead|is not ready yet|no metaserver")
 
 
-def install(process, release):
-    process.command[0] = str(release / os.path.basename(process.command[0]))
-
-
-class Upgrade(Scenario):
-    maxDiff = None
+class Upgrade(UpgradeScenario):
+    old, new = OLD, NEW
 
     def setUp(self):
         self.assertTrue((NEW / "mend").exists(), "the next release is missing: scripts/build next_programs")
-
-    def mend(self, *arguments, release=NEW):
-        metaservers = ",".join(str(server.port) for server in self.system.metaservers)
-        command = [release / "mend", *arguments, "--metaserver", metaservers]
-        return subprocess.run([str(word) for word in command], capture_output=True, text=True, timeout=DEADLINE)
-
-    def done(self, *arguments, release=NEW):
-        done = self.mend(*arguments, release=release)
-        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
-        return done.stdout
 
     def finish(self, code, *options):
         """`mend upgrade finish` ends with that code, once a leader has heard all servers."""
@@ -52,20 +32,6 @@ class Upgrade(Scenario):
         done = eventually(answered, "all servers answer")
         self.assertEqual(done.returncode, code, done.stdout + done.stderr)
         return done
-
-    def state(self):
-        """One that does not answer in time has no version."""
-        def complete():
-            state = json.loads(self.mend("upgrade", "status", "--json").stdout)
-            return "programs" in state and all(one["answers"] for one in state["programs"]) and state
-        return eventually(complete, "all programs answer")
-
-    def until_safe(self, release=NEW):
-        """What `mend upgrade status` says then."""
-        def page():
-            done = self.mend("upgrade", "status", release=release)
-            return done.returncode == 0 and done.stdout
-        return eventually(page, "the next host may be restarted")
 
     def newest_levels(self):
         return {(one["kind"], one["newest_level"]) for one in self.state()["programs"]}
@@ -77,33 +43,6 @@ class Upgrade(Scenario):
         for server in servers:
             server.start(wait=False)
         self.until_safe()
-
-    def mount(self, name, release):
-        path = self.system.directory / name
-        command = [*self.system.mount_command(path, ["noatime"]), "-f"]
-        mount = Mount(name, command, path.with_suffix(".log"), path.parent, path)
-        install(mount, release)
-        self.system.mounts.append(mount)
-        return mount
-
-    def fill(self, mnt):
-        (mnt / "plain").mkdir()
-        fill_plain(mnt / "plain")
-        change_plain(mnt / "plain")
-        Histories(self.system, mnt, OLD).fill()
-
-    def look(self, release):
-        """At all that fill() has made. A new mount has none of it in its caches."""
-        mount = self.mount(f"look{len(self.system.mounts)}", release)
-        mount.start()
-        seen = manifest_of(mount.path / "plain") | Histories(self.system, mount.path, release).look()
-        mount.unmount()
-        return seen
-
-    def assert_as_filled(self, release):
-        now = self.look(release)
-        self.assertEqual({key: (self.filled.get(key), now.get(key)) for key in self.filled.keys() | now.keys()
-                          if self.filled.get(key) != now.get(key)}, {})
 
     def load_in(self, folder):
         folder.mkdir()
@@ -125,21 +64,9 @@ class Upgrade(Scenario):
                 return False
         return any(has_mark(path) for folder in ("log", "segments") for path in (server.store / folder).glob("*"))
 
-    # The stories of everything.py begin in this layout, and an older release may have no other.
-    @cluster.original_layout
     def test_host_by_host_back_again_forward_and_finished(self):
-        system = self.system = self.cluster(dataservers=3, metaservers=3, start=False)
-        hosts = list(zip(system.metaservers, system.dataservers))
-        for number, server in enumerate(system.dataservers):
-            server.command += ["--host", f"h{number}"]
-        for server in system.servers:
-            install(server, OLD)
-        system.restart_servers()
-        old_mount = self.mount("old", OLD)
-        old_mount.start()
-        self.done("set", "--copies", "3", "--write-min", "2", "/", release=OLD)
-        self.fill(old_mount.path)
-        self.filled = self.look(OLD)
+        old_mount = self.fill_three_hosts()
+        system, hosts = self.system, self.hosts
         self.until_safe()
         level = self.state()["level"]
         self.assertIn("No upgrade is under way", self.until_safe(OLD))
@@ -193,13 +120,12 @@ class Upgrade(Scenario):
         self.assert_errno(errno.EIO, os.mkdir, old_mount.path / "too-late")
         eventually(lambda: "install the newer version" in old_mount.log.read_text(), "the old mount says why")
         loads[0].go_on(10)
-        if OLD == BIN:  # only the next release of the tests marks all that it stores
-            for server in system.servers:
-                eventually(lambda server=server: self.stores_level(server, level + 1), f"{server.name} has the level")
+        for server in system.servers:
+            eventually(lambda server=server: self.stores_level(server, level + 1), f"{server.name} has the level")
         self.done("du", new_mount.path / "of-old")
         self.done("du", "/of-old")
 
-        self.assertIn("install the newer version", self.refusal(self.mount_command("late"))[1])
+        self.assertIn("install the newer version", self.refusal(self.mount_command("late", OLD))[1])
         for server in hosts[0]:
             server.kill()
             install(server, OLD)
@@ -219,11 +145,6 @@ class Upgrade(Scenario):
         self.assertEqual(Histories(system, new_mount.path, NEW).use(), [])
         self.done("scrub", "--wait")
         self.done("damaged")
-
-    def mount_command(self, name, release=OLD):
-        mount = self.mount(name, release)
-        mount.path.mkdir()
-        return mount.command
 
     def test_a_version_two_levels_away_is_refused_and_changes_nothing(self):
         system = self.system = self.cluster()
