@@ -125,7 +125,6 @@ TEST_CASE("dataservers that all have other addresses are found by a metaserver t
   CHECK(scenario.goes_on(60s));
 }
 
-// Seed 976384707000517.
 TEST_CASE("a restore goes on once an empty dataserver is at the address that it names", "[addresses]") {
   Scenario scenario;
   Cluster& cluster = scenario.cluster;

@@ -13,7 +13,6 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <array>
 #include <catch2/catch.hpp>
 #include <cstdlib>
 #include <vector>
@@ -41,11 +40,6 @@ bool has_drawn(const Shape& shape, std::string_view ingredient) {
   return shape.has(static_cast<Ingredient>(found - kIngredientNames.begin()));
 }
 
-/// These need level 18, and their time in a seed is over before a late `mend upgrade finish`.
-constexpr std::array kNotAtOldLevel{Ingredient::Rescue, Ingredient::FolderRollbacks, Ingredient::Holds};
-
-std::string_view name_of(Ingredient ingredient) { return kIngredientNames[static_cast<std::size_t>(ingredient)]; }
-
 void print_pairs(const std::vector<Ingredients>& runs) {
   for (std::size_t a = 0; a < kIngredientCount; ++a) {
     for (std::size_t b = a; b < kIngredientCount; ++b) {
@@ -55,8 +49,6 @@ void print_pairs(const std::vector<Ingredients>& runs) {
       fmt::print("{:9} met: {} + {}\n", count, kIngredientNames[a], kIngredientNames[b]);
     }
   }
-  for (const Ingredient ingredient : kNotAtOldLevel)
-    fmt::print("{:9} apart: {} + {}\n", 0, name_of(Ingredient::LateFinish), name_of(ingredient));
 }
 
 void print_rare_branches() {
@@ -138,148 +130,6 @@ TEST_CASE("a dataserver whose replica sets have used up its spare file serves ag
   disk.set_capacity(disk.capacity() + (64 << 10));
   CHECK(world.run_until([&] { return cluster.healthy(); }, 60s));
   CHECK(files.read("kept") == bytes);
-}
-
-// They fill disks with layers, fail disks, drain without space, and restore slowly.
-TEST_CASE("seeds with hard shapes pass") {
-  const auto seed = GENERATE(as<std::uint64_t>{}, 598357617002370, 844894535001847, 844894535002919, 161684175001416,
-                             737759000000334, 745184155000289, 120962478001022, 131731445000601);
-  CAPTURE(seed);
-  CHECK(simulate_before(Ingredient::Mirrors, seed).failure == "");
-}
-
-TEST_CASE("the way back works after a wrong checkpoint has brought a drained dataserver back") {
-  const Outcome outcome = simulate_before(Ingredient::Mirrors, 337149262001164);
-  CHECK(outcome.failure == "");
-  CHECK((outcome.met.has(Ingredient::WayBack) && outcome.met.has(Ingredient::DrainServer)));
-}
-
-TEST_CASE("a drain that began while nobody knew its size ends when enough files are deleted") {
-  const Outcome outcome = simulate_before(Ingredient::Mirrors, 910013122000317);
-  CHECK(outcome.failure == "");
-  CHECK((outcome.met.has(Ingredient::FullDisks) && outcome.met.has(Ingredient::DrainServer)));
-}
-
-TEST_CASE("a migration on full disks ends when a new leader is told again that a restore is accepted") {
-  const Outcome outcome = simulate_before(Ingredient::Mirrors, 616461664000416);
-  CHECK(outcome.failure == "");
-  CHECK((outcome.met.has(Ingredient::LateFinish) && outcome.met.has(Ingredient::Restore)));
-  CHECK_FALSE(outcome.excused.contains("the disks had to grow"));
-}
-
-TEST_CASE("a file that is removed after a rescue stays away when the next restore loses power") {
-  const Outcome outcome = simulate_before(Ingredient::Mirrors, 307589781000344);
-  CHECK(outcome.failure == "");
-  CHECK((outcome.met.has(Ingredient::Rescue) && outcome.met.has(Ingredient::WayBack)));
-}
-
-TEST_CASE("a drain keeps the rescue copy that reaches furthest while the others have just gone silent") {
-  const Outcome outcome = simulate_original(103513480000671);
-  CHECK(outcome.failure == "");
-  CHECK(outcome.met.has(Ingredient::RescueAmidFaults));
-}
-
-TEST_CASE("a rescue copy may lack the last fence when a new dataserver joins") {
-  const Outcome outcome = simulate_original(539472771000577);
-  CHECK(outcome.failure == "");
-  CHECK(outcome.met.has(Ingredient::Rescue));
-}
-
-TEST_CASE("the way back loses a fence that a dataserver has missed, and then that one is away") {
-  const Outcome outcome = simulate_original(276876102002884);
-  CHECK(outcome.failure == "");
-  CHECK((outcome.met.has(Ingredient::WayBack) && outcome.met.has(Ingredient::AcceptOldMetadata)));
-}
-
-TEST_CASE("a mount writes on although the restore has lost replica sets that it knows") {
-  const Outcome outcome = simulate_original(539472771002420);
-  CHECK(outcome.failure == "");
-  CHECK(outcome.met.has(Ingredient::RescueAmidFaults));
-}
-
-TEST_CASE("a seed whose disks are all full goes without a rescue copy") {
-  const Outcome outcome = simulate_original(365679605009086);
-  CHECK(outcome.failure == "");
-  CHECK(outcome.excused.contains("no disk has room for a rescue copy"));
-}
-
-TEST_CASE("a loss is reported again if the worker dies just as fsync answers") {
-  const Outcome outcome = simulate_original(151217424000235);
-  CHECK(outcome.failure == "");
-  CHECK(outcome.met.has(Ingredient::KillWorker));
-}
-
-TEST_CASE("a mirror goes on after its only copy has had a disk error") {
-  const Outcome outcome = simulate_original(151217424000453);
-  CHECK(outcome.failure == "");
-  CHECK(outcome.met.has(Ingredient::Mirrors));
-}
-
-TEST_CASE("a folder stays in the trash above one that was deleted while the clock was behind") {
-  const Outcome outcome = simulate_original(302656907000224);
-  CHECK(outcome.failure == "");
-  CHECK(outcome.excused.contains("a folder stays in the trash for one in it that stays longer"));
-}
-
-TEST_CASE("a restore shows strays that a truncate would have cut off if its worker had lived") {
-  const Outcome outcome = simulate_original(276876102002963);
-  CHECK(outcome.failure == "");
-  CHECK(outcome.met.has(Ingredient::KillWorker));
-  CHECK(outcome.met.has(Ingredient::AcceptOldMetadata));
-}
-
-TEST_CASE("a mirror does not take its own close for a write when a new leader is told of it again") {
-  const Outcome outcome = simulate_original(864282787002333);
-  CHECK(outcome.failure == "");
-  CHECK(outcome.met.has(Ingredient::Mirrors));
-}
-
-TEST_CASE("a deleted file stays open although its time in the trash ends while its mount stands still") {
-  const Outcome outcome = simulate_original(864282787002678);
-  CHECK(outcome.failure == "");
-  CHECK((outcome.met.has(Ingredient::ShortTrash) && outcome.met.has(Ingredient::Restore)));
-}
-
-TEST_CASE("a wiped dataserver moves although the leader has not yet missed it at its old address") {
-  const Outcome outcome = simulate_original(512287030000229);
-  CHECK(outcome.failure == "");
-  CHECK(outcome.met.has(Ingredient::MoveServer));
-}
-
-TEST_CASE("a snapshot has the name from before a rename whose client died without the answer") {
-  const Outcome outcome = simulate_original(117858245002099);
-  CHECK(outcome.failure == "");
-  CHECK(outcome.met.has(Ingredient::Snapshots));
-}
-
-TEST_CASE("smaller files fill the disks when few have room for a large one") {
-  CHECK(simulate_original(117858245003555).failure == "");
-}
-
-TEST_CASE("a filesystem is made although its first leaders end before their reservations") {
-  const Outcome outcome = simulate_original(304787135003083);
-  CHECK(outcome.failure == "");
-  CHECK(outcome.excused.contains("new leaders wait for reserved dataservers"));
-}
-
-TEST_CASE("the users get done when files are deleted from disks that a drain has filled") {
-  const Outcome outcome = simulate_original(365679605000135);
-  CHECK(outcome.failure == "");
-  CHECK(outcome.excused.contains("users wait for a full dataserver"));
-}
-
-TEST_CASE("a disk burns at rest only when the partitions of a restore are over") {
-  const Outcome outcome = simulate_original(365679605000619);
-  CHECK(outcome.failure == "");
-  CHECK(outcome.met.has(Ingredient::LoseServer));
-}
-
-// Each of these once met a rare case that it no longer meets, since changes of the programs have moved its events.
-TEST_CASE("seeds that once failed pass") {
-  const auto seed = GENERATE(as<std::uint64_t>{}, 622484185000125, 622484185002000, 864282787003553, 105331279000275,
-                             117858245005660, 365679605009460, 304787135000547);
-  CAPTURE(seed);
-  CHECK(simulate_original(seed).failure == "");
 }
 
 TEST_CASE("an excuse that each seed needs is beyond its bound", "[excuses]") {

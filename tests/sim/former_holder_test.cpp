@@ -276,7 +276,6 @@ TEST_CASE("a former holder gives back a range that was declared lost while it wa
   CHECK(read_block() == "a");
 }
 
-// Seed 483562826002027.
 TEST_CASE("a drained server keeps its copy if the only replica has started on a damaged log", "[former_holder]") {
   Stranded scenario;
   Cluster& cluster = scenario.cluster;

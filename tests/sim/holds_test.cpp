@@ -9,7 +9,6 @@
 #include "rpc/answer.h"
 #include "tests/sim/cluster/frozen_files.h"
 #include "tests/sim/cluster/permits.h"
-#include "tests/sim/undo_lab.h"
 
 namespace mendfs::sim::holds_test {
 
@@ -71,14 +70,6 @@ TEST_CASE_METHOD(Held, "a hold needs a time, and a snapshot that is shown", "[ho
   CHECK_FALSE(hold("pending", 1h).ok());
   CHECK(refusal_to_drop("pending").empty());
   CHECK(refusal_to_drop().empty());
-}
-
-TEST_CASE("no hold is promised before an upgrade is finished", "[holds]") {
-  undo_test::Lab lab({{}, {}, {}}, 1, 17);
-  REQUIRE(lab.ask(folder_op::CreateSnapshot{"monday"}, "/lab").ok());
-  CHECK(lab.ask(folder_op::HoldSnapshot{"monday", 1000}, "/lab").code() == ErrorCode::NotSupported);
-  CHECK(lab.ask(folder_op::ScheduleHeldSnapshots{{.daily = 1, .hold = 1000}}, "/lab").code() ==
-        ErrorCode::NotSupported);
 }
 
 TEST_CASE_METHOD(Held, "a file on the leader's host lets one held snapshot go", "[holds]") {
@@ -162,8 +153,6 @@ TEST_CASE_METHOD(Held, "to accept a restore frees no held snapshot", "[holds]") 
 }
 
 TEST_CASE_METHOD(Held, "a schedule holds its snapshots, also when it is changed", "[holds]") {
-  // The request is packed here, and not on the mount's machine.
-  const AtLevel level(kLevel);
   const Duration length = GENERATE(Duration(30min), Duration(24h));
   ask_folder(folder_request(folder_op::ScheduleHeldSnapshots{{.hourly = 3, .hold = length.count()}}));
   const protocol::SnapshotInfo first = listed().at(0);

@@ -307,7 +307,7 @@ TEST_CASE("a holder that is too full to catch up does not keep another one from 
   for (const auto& [range, complete] : cluster.complete_holders()) CHECK(complete.size() >= 2);
 }
 
-// Seed 155. specification/undo.md: "A snapshot also stays pending while a dataserver is too full to catch up. In that
+// specification/undo.md: "A snapshot also stays pending while a dataserver is too full to catch up. In that
 // case, delete snapshots or files."
 TEST_CASE("a dataserver without a free byte catches up after a power cut, once files are deleted", "[hosts]") {
   Hosts hosts({{0, kSmall}, {1, kSmall}}, {.copy_count = 2, .write_min = 1});

@@ -48,12 +48,11 @@ struct InstalledLab {
 }  // namespace
 
 TEST_CASE("half of the seeds are installed clusters, most with three hosts of two disks", "[installed]") {
-  const std::uint64_t first = GENERATE(as<std::uint64_t>{}, 1, 117858245000000);
   std::size_t installed = 0;
   std::size_t usual = 0;
   std::set<std::size_t> host_counts;
   std::set<std::uint64_t> percents;
-  for (std::uint64_t seed = first; seed < first + 200; ++seed) {
+  for (std::uint64_t seed = 1; seed <= 200; ++seed) {
     const Shape shape = shape_of(seed);
     if (!shape.is_installed) continue;
     ++installed;

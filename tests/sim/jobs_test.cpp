@@ -83,7 +83,7 @@ TEST_CASE_METHOD(WaitingJobs, "a migration that waits for an open file is a note
   check_that_none_waits();
 }
 
-// Seed 7000097. The files are open, so the walk moves none. They are more than it begins at once, so it has to wait.
+// The files are open, so the walk moves none. They are more than it begins at once, so it has to wait.
 TEST_CASE_METHOD(WaitingJobs, "a migration finds files that are renamed while it waits", "[jobs]") {
   constexpr std::size_t kFileCount = 150;
   remove("base");

@@ -82,12 +82,6 @@ struct SmallDisks : FrozenFiles {
   }
 };
 
-struct Release17 {
-  ProgramLevels levels{.newest = 17};
-  WithLevels with_levels{levels};
-};
-struct SmallDisksAt17 : Release17, SmallDisks {};
-
 TEST_CASE_METHOD(SmallDisks, "19: the smaller layer goes into the larger one, and no disk gets fuller", "[layers]") {
   const auto [lower, upper] = GENERATE(table<std::uint64_t, std::uint64_t>({{1, 6}, {12, 13}, {13, 12}}));
   put(0, pattern('a', lower * kMiB));
@@ -491,39 +485,15 @@ TEST_CASE_METHOD(SmallDisks, "a full disk does not blame snapshots that hold not
   CHECK_THAT(rpc::text(finding, "advice"), !Catch::Contains("napshot"));
 }
 
-/// Each column of the upper layer has more runs than one page of a map.
-void merge_many_runs(SmallDisks& files) {
-  files.put(0, pattern('a', kMiB));
-  REQUIRE(files.take("monday"));
-  const client::HandleId handle = files.open(*files.filesystem, "base", true);
-  for (std::uint64_t i = 0; i < 300; ++i) files.put(handle, i * 6 * kBlockSizeDefault, pattern('b', 1536));
-  files.sync_and_close(*files.filesystem, handle);
-  files.drop("monday");
-  CHECK(files.is_merged("base"));
-  CHECK(files.is_right());
-}
-
-TEST_CASE_METHOD(SmallDisks, "a merge goes over more than one page of the map", "[layers]") { merge_many_runs(*this); }
-
-TEST_CASE_METHOD(SmallDisksAt17, "at level 17 a merge goes over more than one page of the map", "[layers]") {
-  merge_many_runs(*this);
-}
-
-TEST_CASE_METHOD(SmallDisksAt17, "at level 17 no merge begins that could fill one of the disks", "[layers]") {
-  put(0, pattern('a', 4 * kMiB));
+// Each column of the upper layer has more runs than one page of a map.
+TEST_CASE_METHOD(SmallDisks, "a merge goes over more than one page of the map", "[layers]") {
+  put(0, pattern('a', kMiB));
   REQUIRE(take("monday"));
-  const bool is_appended = GENERATE(false, true);
-  put(is_appended ? 4 * kMiB : 0, pattern('b', 4 * kMiB));
-  // All disks together have room for it many times.
-  cluster.data(2).disk().set_capacity(used(2) + 3 * kMiB);
+  const client::HandleId handle = open(*filesystem, "base", true);
+  for (std::uint64_t i = 0; i < 300; ++i) put(handle, i * 6 * kBlockSizeDefault, pattern('b', 1536));
+  sync_and_close(*filesystem, handle);
   drop("monday");
-  const auto is_refused = [&] { return cluster.meta().log().contains("a disk has no room for it"); };
-  const std::uint64_t before = block_count();
-  REQUIRE(world.run_until([&] { return is_refused() || block_count() < before; }, 60s));
-  CHECK(is_refused() == is_appended);
-  cluster.data(2).disk().set_capacity(32 * kMiB);
   CHECK(is_merged("base"));
-  CHECK(shrinks_to(base.size()));
   CHECK(is_right());
 }
 

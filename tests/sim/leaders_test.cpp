@@ -133,7 +133,6 @@ TEST_CASE("a mount that dies with the leader holds up an append for less than 5 
   CHECK(world.now() - begun < 5s);
 }
 
-// Seed 288404294001256.
 TEST_CASE("the faults take no wiped metaserver for a member before it has caught up", "[leaders]") {
   SimWorld world;
   Cluster cluster(world, 2, 3);

@@ -424,7 +424,6 @@ TEST_CASE("a write is not lost that waits at a primary which a recovery has miss
 }
 
 TEST_CASE_METHOD(Lab, "a dataserver heeds no restore of a metaserver that it does not obey", "[rescue]") {
-  const AtLevel level(kLevel);
   for (Slot slot = 0; slot < 3; ++slot) {
     const store::Superblock& superblock = cluster.store(slot)->superblock();
     const protocol::KnownCutsRequest request{superblock.cluster, {}, superblock.leader.epoch + 10, Uuid{}};

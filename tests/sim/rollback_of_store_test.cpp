@@ -113,7 +113,6 @@ TEST_CASE_METHOD(LayeredFiles, "fsync does not count on a store that may be an o
   CHECK(version() == written);
 }
 
-// Seed 656338524001246.
 TEST_CASE_METHOD(LayeredFiles, "a start that the metaserver has not seen takes no write", "[rolled_back]") {
   const client::HandleId handle = open(*filesystem, "base", true);
   const protocol::Attributes file = attributes("base");
@@ -140,7 +139,6 @@ TEST_CASE_METHOD(LayeredFiles, "a start that the metaserver has not seen takes n
   CHECK(version_on(both[0]) == version_on(both[1]));
 }
 
-// Seed 309678397001818.
 TEST_CASE_METHOD(LayeredFiles, "an old copy of a store brings back no lost write", "[rolled_back]") {
   const protocol::Attributes file = attributes("base");
   const std::vector<Slot> both = holders("base", 0);
@@ -179,7 +177,6 @@ TEST_CASE_METHOD(LayeredFiles, "an old copy of a store brings back no lost write
   CHECK(version_on(both[0]) == version_on(both[1]));
 }
 
-// Seed 290163260001270.
 TEST_CASE_METHOD(LayeredFiles, "an old copy of a store does not undo a truncate in a restore", "[rolled_back]") {
   SimProcess& server = cluster.data(0);
   world.run_for(6s);

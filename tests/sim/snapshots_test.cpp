@@ -7,7 +7,6 @@
 #include "tests/sim/cluster/copy_audit.h"
 #include "tests/sim/cluster/frozen_files.h"
 #include "tests/sim/seeds/snapshotter.h"
-#include "tests/sim/undo_lab.h"
 
 namespace mendfs::sim {
 
@@ -420,18 +419,6 @@ TEST_CASE_METHOD(FrozenFiles, "a diff finds a write deep down that is not report
   REQUIRE(take("wednesday"));
   CHECK(changed("tuesday", "monday") == "a/b/file");
   CHECK(changed("tuesday", "wednesday") == "a/b/file");
-}
-
-TEST_CASE("a diff from a snapshot of level 17 finds the changes of that time", "[snapshots]") {
-  undo_test::Lab lab({{}, {}, {}}, 1, 17);
-  lab.folder("/lab/a");
-  REQUIRE(lab.ask(folder_op::CreateSnapshot{"monday"}, "/lab").ok());
-  lab.folder("/lab/a/b");
-  lab.world.set_release_hook([](const SimProcess&) { return kLevel; });
-  lab.cluster.start(lab.cluster.data(0));
-  lab.world.run_for(15s);
-  lab.call("upgrade.finish");
-  CHECK(lab.ask(folder_op::CompareSnapshots{"monday"}, "/lab")->changes.size() == 1);
 }
 
 TEST_CASE_METHOD(FrozenFiles, "a schedule goes on by the hour, also under another leader", "[snapshots]") {

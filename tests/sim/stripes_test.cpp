@@ -30,10 +30,6 @@ struct StripedFiles : FrozenFiles {
     world.run_for(2s);
     return disks->size();
   }
-
-  // A call begins on the stack of the test, whose level it has until it first waits.
-  ProgramLevels levels{.in_use = kLevel};
-  WithLevels with_levels{levels};
 };
 
 TEST_CASE_METHOD(StripedFiles, "a file within one stripe is read from one disk, or two with the audit", "[stripes]") {

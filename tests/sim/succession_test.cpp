@@ -411,14 +411,16 @@ TEST_CASE("a handle that is released during a takeover does not return to the le
 }
 
 TEST_CASE("a worker that has not heard of the level yet drops no field from a note", "[succession]") {
-  std::vector<std::uint64_t> memory(200);
-  client::FileNote note;
-  note.attributes.layout.stripe_blocks = 1024;
-  for (const Level heard : {kLevel, kPromisedLevel}) {
+  std::vector<std::uint64_t> memory(1000);
+  ProgramLevels next_release{.newest = kLevel + 1};
+  for (const Level heard : {next_release.newest, kLevel}) {
+    const WithLevels worker(next_release);
     const AtLevel level(heard);
-    client::Ledger(memory).put(7, note);
+    client::Ledger(memory).put(7, client::FileNote());
+    CHECK(client::Ledger(memory).read<client::FileNote>().ok());
   }
-  CHECK(client::Ledger(memory).read<client::FileNote>()->at(7).attributes.layout.stripe_blocks == 1024);
+  // The note still has the field of the trial level, which this release cannot read.
+  CHECK(client::Ledger(memory).read<client::FileNote>().code() == ErrorCode::Refused);
 }
 
 TEST_CASE("a ledger uses its memory again, and refuses to be read once it has overflowed", "[succession]") {

@@ -23,13 +23,8 @@ constexpr std::uint32_t kAnn = 1001;
 constexpr std::uint32_t kBob = 1002;
 
 struct Lab {
-  /// Below kLevel, the first dataserver is of an older release.
-  explicit Lab(const std::vector<Cluster::Seat>& seats = {{}, {}, {}}, std::size_t member_count = 1,
-               Level level = kLevel)
+  explicit Lab(const std::vector<Cluster::Seat>& seats = {{}, {}, {}}, std::size_t member_count = 1)
       : cluster(world, seats, member_count, {}) {
-    if (level < kLevel)
-      world.set_release_hook(
-          [this, level](const SimProcess& one) { return &one == &cluster.data(0) ? level : kLevel; });
     cluster.start_all();
     files = mount();
     REQUIRE(world.run_until([&] { return cluster.healthy(); }, 60s));

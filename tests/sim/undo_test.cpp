@@ -374,7 +374,7 @@ TEST_CASE("the oldest files leave the trash before a write fails, also if one di
 }
 
 TEST_CASE("one user's churn pushes out neither another's files nor small ones", "[undo]") {
-  Lab lab({{0, 1 << 20}, {0, 1 << 20}}, 1, GENERATE(kPromisedLevel, kLevel));
+  Lab lab({{0, 1 << 20}, {0, 1 << 20}});
   lab.keep_for(24h);
   const auto delete_as = [&](std::uint32_t uid, const std::string& path, std::size_t size) {
     lab.give(lab.file(path, std::string(size, 'x')), uid);
@@ -393,7 +393,7 @@ TEST_CASE("one user's churn pushes out neither another's files nor small ones", 
 }
 
 TEST_CASE("on a crowded disk small files stay until they are many, and the status says so", "[undo]") {
-  Lab lab({{0, 1 << 20}, {0, 1 << 20}}, 1, GENERATE(kPromisedLevel, kLevel));
+  Lab lab({{0, 1 << 20}, {0, 1 << 20}});
   const auto advice = [&] {
     const rpc::Value status = lab.call("ring.health");
     std::string found;
@@ -562,8 +562,7 @@ TEST_CASE_METHOD(Lab, "a restored folder shows its snapshots again", "[undo]") {
 }
 
 TEST_CASE("an editor that saves as vim does leaves versions", "[undo]") {
-  const Level level = GENERATE(kPromisedLevel, kLevel);
-  Lab lab({{}, {}}, 1, level);
+  Lab lab({{}, {}}, 1);
   lab.keep_for(1h);
   lab.file("/lab/f", "one");
   for (const char* text : {"two", "three"}) {
@@ -576,8 +575,8 @@ TEST_CASE("an editor that saves as vim does leaves versions", "[undo]") {
   const std::vector<protocol::TrashEntry> versions = lab.ask(folder_op::ListVersions{}, "/lab/f")->entries;
   REQUIRE(versions.size() == 2);
   CHECK(lab.done(content_of_inode(*lab.files, versions[1].inode)) == "one");
-  CHECK(lab.ask(folder_op::RestoreVersion{1}, "/lab/f").ok() == (level >= 18));
-  CHECK(lab.read("/lab/f") == (level >= 18 ? "two" : "three"));
+  CHECK(lab.ask(folder_op::RestoreVersion{1}, "/lab/f").ok());
+  CHECK(lab.read("/lab/f") == "two");
   CHECK(lab.tree() == Paths{"/lab", "/lab/f"});
 }
 

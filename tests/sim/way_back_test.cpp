@@ -44,26 +44,12 @@ std::string in_short(const std::string& bytes) {
   return text;
 }
 
-/// specification/restore.md: "Zeros at the end of a file are missing if `truncate` or `fallocate` created them below
-/// format version 18". The dataservers do not hear of such a truncate.
-std::string as_restored(std::string bytes) {
-  if (newest_level() < 18) bytes.resize(bytes.find_last_not_of('\0') + 1);
-  return bytes;
-}
-
-/// Each fourth history happens before `mend upgrade finish`. In each third, a restore compares few files at a time.
-struct LevelOf {
-  explicit LevelOf(std::uint64_t seed)
-      : levels{.newest = seed % 4 == 0 ? Level{17} : kLevel},
-        page_size(std::exchange(page_size_max, seed % 3 == 0 ? 3 : page_size_max)) {
-    // The first steps of a mount's calls run in the test.
-    levels.in_use = levels.newest;
-  }
-  LevelOf(const LevelOf&) = delete;
-  ~LevelOf() { page_size_max = page_size; }
-  ProgramLevels levels;
-  WithLevels with_levels{levels};
-  std::uint64_t page_size;
+/// In every third history, a restore compares only a few files at a time.
+struct PageSizeOf {
+  explicit PageSizeOf(std::uint64_t seed) : before(std::exchange(page_size_max, seed % 3 == 0 ? 3 : page_size_max)) {}
+  PageSizeOf(const PageSizeOf&) = delete;
+  ~PageSizeOf() { page_size_max = before; }
+  std::uint64_t before;
 };
 
 /// Empty: none. specification/restore.md: "If its layers were merged, its mtime is the time of the restore."
@@ -194,7 +180,7 @@ struct Restores : Histories {
 
 TEST_CASE("the restore of up-to-date metadata changes nothing, after any history", "[way_back]") {
   for (const std::uint64_t seed : seeds()) {
-    const LevelOf level(seed);
+    const PageSizeOf page_size_of_seed(seed);
     SimRandom random(seed);
     Restores files;
     if (random.one_in(2)) files.keep_trash(24h);
@@ -229,16 +215,14 @@ void check_old_checkpoint(const Picture& then, const Picture& newest, const Pict
     if (expected == nullptr) continue;
     REQUIRE(found.contains(path));
     const std::string& bytes = found.at(path).bytes;
-    REQUIRE(in_short(as_restored(bytes)) == in_short(as_restored(expected->bytes)));
-    REQUIRE((as_restored(bytes) == as_restored(expected->bytes)));
-    if (is_frozen) REQUIRE(bytes.size() == expected->bytes.size());
-    REQUIRE(bytes.size() <= expected->bytes.size());
+    REQUIRE(in_short(bytes) == in_short(expected->bytes));
+    REQUIRE((bytes == expected->bytes));
   }
 }
 
 TEST_CASE("the way back from an old checkpoint changes nothing, after any history", "[way_back]") {
   for (const std::uint64_t seed : seeds()) {
-    const LevelOf level(seed);
+    const PageSizeOf page_size_of_seed(seed);
     SimRandom random(seed);
     Restores files;
     if (random.one_in(2)) files.keep_trash(24h);
@@ -274,7 +258,7 @@ TEST_CASE("the way back from an old checkpoint changes nothing, after any histor
       if (path.starts_with("/.snap/") || !written.contains(file.inode) || !found.contains(path)) continue;
       INFO(path);
       file = found.at(path);
-      REQUIRE(in_short(as_restored(file.bytes)) == in_short(as_restored(written.at(file.inode))));
+      REQUIRE(in_short(file.bytes) == in_short(written.at(file.inode)));
     }
     REQUIRE(difference(expected, found) == "");
     REQUIRE(files.accept());
@@ -508,11 +492,10 @@ TEST_CASE_METHOD(Restores, "a snapshot outlives the orphan that a wrong restore 
 }
 
 TEST_CASE("a restore and its way back keep the truncates that no dataserver has recorded", "[way_back]") {
-  const LevelOf level(GENERATE(1, 4));
   const int truncate_count = GENERATE(1, 2);
   const std::string shared_with = GENERATE("nothing", "a snapshot", "a clone", "a version");
   const bool appends = GENERATE(false, true);
-  CAPTURE(int{newest_level()}, truncate_count, shared_with, appends);
+  CAPTURE(truncate_count, shared_with, appends);
   Restores files;
   const std::string wrong = files.make_checkpoint();
   if (shared_with == "a snapshot") REQUIRE(files.take("monday"));
@@ -573,7 +556,6 @@ void tear_log_behind_take_place(Restores& files) {
 }
 
 TEST_CASE("a top that a restore has told keeps its layers in the next restore", "[way_back]") {
-  const LevelOf level(GENERATE(1, 4));
   Restores files;
   const std::string checkpoint = files.make_checkpoint();
   files.overwrite("base", files.base);
@@ -773,7 +755,6 @@ TEST_CASE_METHOD(Restores, "a restore tells an empty top if the dataservers know
 }
 
 TEST_CASE("the layers that a restore has learnt are merged, also below a file that nobody writes", "[way_back]") {
-  const LevelOf level(GENERATE(1, 4));
   Restores files;
   const std::string checkpoint = files.make_checkpoint();
   REQUIRE(files.take("monday"));
@@ -785,8 +766,6 @@ TEST_CASE("the layers that a restore has learnt are merged, also below a file th
   files.go_to(checkpoint);
   REQUIRE(files.attributes("base").below.size() == 2);
   files.ask("checkpoint.accept", {});
-  // Below level 18, merges pause for a day after a restore, even if it is accepted.
-  if (newest_level() < 18) files.cluster.meta().loop().set_clock_skew(25h);
   files.world.run_for(kSettlesWithin);
   CHECK(files.attributes("base").below.empty());
   CHECK(files.content("base") == Restores::with(files.base, 10, "between"));
@@ -837,7 +816,6 @@ TEST_CASE_METHOD(Restores, "a snapshot follows the bytes of a clone's source tha
 }
 
 TEST_CASE("a file outlives the way back if it was cloned in between from a deleted one", "[way_back]") {
-  const LevelOf level(GENERATE(1, 4));
   Restores files;
   const std::string other = GENERATE(false, true) ? files.base + "more" : "other bytes";
   const std::string expected = files.base + std::string(2, '\0');
@@ -1127,7 +1105,7 @@ TEST_CASE_METHOD(Restores, "a restore keeps the zeros that fallocate has left at
   write_at(*filesystem, handle, kSize, expected.substr(kSize));
   const auto mode = GENERATE(client::AllocateMode::PunchHole, client::AllocateMode::Extend);
   REQUIRE(run(world, filesystem->allocate(handle, mode, kSize + 1000, 5000)).ok());
-  // So the fsync waits, and the report is made on the mount's loop, with its level.
+  // So the fsync waits, and the report is made on the mount's loop.
   write_at(*filesystem, handle, 0, "new");
   sync_and_close(*filesystem, handle);
   expected = content("base");

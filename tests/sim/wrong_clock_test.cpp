@@ -11,7 +11,7 @@ using undo_test::Paths;
 constexpr Duration kYear = 365 * 24h;
 
 struct ClockLab : undo_test::Lab {
-  explicit ClockLab(std::size_t member_count = 1, Level level = kLevel) : Lab({{}, {}}, member_count, level) {}
+  explicit ClockLab(std::size_t member_count = 1) : Lab({{}, {}}, member_count) {}
 
   /// All servers have one clock, as on a single host.
   void set_clock(Duration skew) {
@@ -33,7 +33,7 @@ struct ClockLab : undo_test::Lab {
 };
 
 TEST_CASE("a wrong clock takes nothing from the trash before its time", "[clock]") {
-  ClockLab lab(1, GENERATE(kPromisedLevel, kLevel));
+  ClockLab lab;
   lab.keep_for(30s);
   // The leader has run for longer than the trash keeps.
   lab.world.run_for(35s);
@@ -90,26 +90,6 @@ TEST_CASE("the running time adds up over restarts and leaders", "[clock]") {
   CHECK(lab.trash().empty());
 }
 
-TEST_CASE("what was deleted at level 17 is counted anew by each leader, until the upgrade ends", "[clock]") {
-  ClockLab lab(1, kPromisedLevel);
-  lab.keep_for(30s);
-  lab.delete_one("/lab/f");
-  lab.set_clock(kYear);
-  lab.world.run_for(20s);
-  lab.restart_leader();
-  lab.world.run_for(15s);
-  CHECK(lab.trash() == Paths{"/lab/f"});
-  lab.world.set_release_hook([](const SimProcess&) { return kLevel; });
-  lab.cluster.start(lab.cluster.data(0));
-  lab.restart_leader();
-  REQUIRE(rpc::number(*lab.call("upgrade.finish").get<rpc::Struct>(), "level") == kLevel);
-  lab.world.run_for(17s);
-  lab.restart_leader();
-  CHECK(lab.trash() == Paths{"/lab/f"});
-  lab.world.run_for(23s);
-  CHECK(lab.trash().empty());
-}
-
 TEST_CASE_METHOD(ClockLab, "entries that wait for the running time hold up no others, and cost no log", "[clock]") {
   keep_for(1h);
   folder("/lab/long");
@@ -127,7 +107,7 @@ TEST_CASE_METHOD(ClockLab, "entries that wait for the running time hold up no ot
 }
 
 TEST_CASE("a clock that jumps pushes no scheduled snapshot out", "[clock]") {
-  ClockLab lab(1, GENERATE(kPromisedLevel, kLevel));
+  ClockLab lab;
   // The simulation begins at a full hour. This one ends in 30 s.
   const Duration skew = 1h - 30s - lab.world.now();
   lab.set_clock(skew);

@@ -107,7 +107,6 @@ void Cluster::retire(Slot slot) {
 void Cluster::start(SimProcess& process) {
   for (const Slot slot : retired_)
     if (&process == data_[slot]) return;
-  if (&process == meta_[0] && meta_host() != nullptr && !meta_host()->serving()) meta_started_twice_at_ = world_.now();
   process.kill();
   started_at_ = world_.now();
   for (std::size_t member = 0; member < meta_.size(); ++member)

@@ -70,8 +70,6 @@ class Cluster {
   MetaHost* meta_host(std::size_t member = 0) {
     return meta_[member]->alive() ? meta_hosts_[member].lock().get() : nullptr;
   }
-  /// When the first metaserver was last started while an earlier start of it did not serve yet.
-  Time meta_started_twice_at() const { return meta_started_twice_at_; }
   DataHost* data_host(Slot slot) { return data_[slot]->alive() ? data_hosts_[slot].lock().get() : nullptr; }
 
   /// Null: it does not run, or has not opened it yet.
@@ -193,8 +191,7 @@ class Cluster {
   metaserver::CensusOptions census_;
   std::uint32_t client_count_ = 0;
   HolderTable last_lists_;  // for when all who know them are dead
-  Time meta_started_twice_at_{-1};
-  Time started_at_{0};  // the last server that was, or was retired
+  Time started_at_{0};      // the last server that was, or was retired
   Monitor monitor_;
 };
 

@@ -73,7 +73,6 @@ Task<bool> FileWorker::write(Mine& mine, bool aligned) {
 Task<bool> FileWorker::write_at(Mine& mine, std::uint64_t offset, std::string bytes) {
   const std::uint64_t size = bytes.size();
   begin(fmt::format("writing {} {}+{}", mine.file->name, offset, size));
-  if (offset > mine.file->model.size() && level_in_use() < 18) mine.file->got_hole_below_18 = true;
   mine.file->model.write(offset, bytes);
   mine.unsettled.push_back({offset, size});
   mine.file->changing = true;

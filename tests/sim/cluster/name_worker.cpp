@@ -114,8 +114,7 @@ Task<bool> NameWorker::change(NameChange change) {
         fmt::format("{} answered {} ({}), not {}", doing_, to_string(made.code), made.message, to_string(expected)));
     co_return false;
   }
-  changed_at_ = loop_.now();
-  history.changed(change, made.inode, changed_at_);
+  history.changed(change, made.inode, loop_.now());
   if (made.code == ErrorCode::Ok) journal_.name_trees.push_back(history.newest().paths());
   if (ledger_.dirsync) history.make_durable();
   co_return true;
@@ -141,12 +140,6 @@ Task<bool> NameWorker::sync() {
     if (!history.has_lost_power() && is_of_all) losses_reported_ = losses;
     co_return true;
   }
-  // specification/faults.md: "Below format version 18, a single metaserver loses power and is stopped again while it
-  // starts. A later fsync can then succeed".
-  const bool may_miss_loss =
-      level_in_use() < 18 && history.has_lost_power() && journal_.meta_started_twice_at() > changed_at_;
-  if (journal_.excuse(synced.ok() && may_miss_loss, "below level 18, fsync may miss a loss after two starts"))
-    co_return true;
   if (!synced.ok()) journal_.fail("the sync of a directory failed: " + synced.error().message);
   history.make_durable();
   co_return synced.ok();

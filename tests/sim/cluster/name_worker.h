@@ -66,7 +66,6 @@ class NameWorker {
   NameLedger& ledger_;
   SimRandom random_;
   // Of the history's: told by a sync of all directories, and by one of the root, which says nothing of the others.
-  Time changed_at_{};
   std::uint64_t losses_reported_ = 0;
   std::uint64_t losses_reported_of_root_ = 0;
   std::string doing_ = "nothing yet";

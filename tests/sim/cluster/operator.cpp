@@ -190,8 +190,8 @@ Task<void> Operator::until_followed() {
     }
     if (members != nullptr) env_.log.info("{} files have yet to follow", rpc::number(*members, "following"));
     if (members != nullptr && !rpc::list(*members, "waiting").empty()) {
-      waits_for_ = rpc::text(*rpc::list(*members, "waiting").front().get<rpc::Struct>(), "reason");
-      env_.log.info("a file is kept as before: {}", waits_for_);
+      const std::string reason = rpc::text(*rpc::list(*members, "waiting").front().get<rpc::Struct>(), "reason");
+      env_.log.info("a file is kept as before: {}", reason);
       // specification/files.md: "that folder's lowering waits until an administrator repeats `mend set`".
       const std::vector<rpc::Struct> all_waiting = rpc::structs(*members, "waiting");
       for (const rpc::Struct& waiting : all_waiting) {

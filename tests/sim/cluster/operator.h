@@ -59,8 +59,6 @@ class Operator {
   /// What is left out stays as it is.
   void set(Kept wanted);
   const std::optional<Kept>& kept() const { return kept_; }
-  /// A file that is to follow waits for that, as `mend set` says.
-  bool is_told_to_finish_upgrade() const { return waits_for_.find("upgrade finish") != std::string::npos; }
   /// `mend server replace` has said that the others lack the space for what a lost dataserver had.
   bool is_told_to_make_room() const { return !refused_for_space_.empty(); }
   /// Asks again and again to drain those, until somebody has made the room. Does nothing while it is busy.
@@ -95,7 +93,6 @@ class Operator {
   protocol::Metaservers metaservers_;
   bool is_busy_ = false;
   std::optional<Kept> kept_;
-  std::string waits_for_;  // the last reason why a file was kept as before
   std::vector<Slot> refused_for_space_;
   Scope scope_;
 };

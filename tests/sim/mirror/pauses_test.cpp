@@ -1,5 +1,6 @@
 // The receiving end stops for a second after each of its messages in turn.
 #include <catch2/catch.hpp>
+#include <set>
 
 #include "mirror/receive/edits.h"
 #include "tests/sim/mirror/two_sites.h"
@@ -50,7 +51,10 @@ struct Pauses : Sites {
       is_written_ = false;
       std::optional<Reports> reports = mirror_with_pause(wishes, count, meanwhile);
       if (!reports) break;
-      if (may_fail_ && !reports->ok()) reports = mirror({}, 1h, from_, to_);
+      if (may_fail_ && !reports->ok()) {
+        failures_.insert(reports->code());
+        reports = mirror({}, 1h, from_, to_);
+      }
       INFO(refusal_in(*reports));
       if (is_written_ && reports->code() == ErrorCode::Refused) {
         ++refused_count_;
@@ -87,6 +91,7 @@ struct Pauses : Sites {
   std::string to_;
   bool is_written_ = false;
   bool may_fail_ = false;  // then the next run must succeed
+  std::set<ErrorCode> failures_;
   int refused_count_ = 0;
 };
 
@@ -134,6 +139,13 @@ TEST_CASE_METHOD(Pauses, "a power cut while a new file gets its capability needs
     cluster.start(cluster.meta());
   };
   for_each_pause({}, kNothing, [&] { add_file_with_capability(); }, cut);
+}
+
+// The mount tells a new leader again of a close that it does not know to be durable.
+TEST_CASE_METHOD(Pauses, "a mirror does not take its own close for a write under a new leader", "[pauses]") {
+  may_fail_ = true;
+  for_each_pause({}, kNothing, [&] { add_file_with_capability(); }, [&] { cluster.start(cluster.meta()); });
+  CHECK_FALSE(failures_.contains(ErrorCode::Refused));
 }
 
 }  // namespace mendfs::sim::mirror_test

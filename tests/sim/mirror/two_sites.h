@@ -126,8 +126,6 @@ struct Sites : undo_test::Lab {
 
   std::uint64_t sent = 0;  // by the source of the last mirror
   std::string saved_in;    // by the last rollback
-  // Some requests are packed here, and not on a simulated machine.
-  const AtLevel level{kLevel};
 };
 
 inline std::string refusal_in(const auto& result) { return result.ok() ? "no refusal" : result.error().message; }

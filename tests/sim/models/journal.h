@@ -66,9 +66,8 @@ struct Journal {
     bool changing = false;
     /// It is being made a clone, and is empty if that has not happened. Until that is known, `inode` is 0.
     bool may_be_empty = false;
-    bool got_hole_below_18 = false;  // by a write beyond its end
-    bool is_cloned = false;          // as the source or the target
-    bool was_cut_off = false;        // its queued bytes died with a worker, and its handle said so
+    bool is_cloned = false;    // as the source or the target
+    bool was_cut_off = false;  // its queued bytes died with a worker, and its handle said so
     /// Nobody can open it any more: its blocks are to go.
     bool deleted = false;
     /// What was written last is on all copies, but its writer died before it told the size: to be found in the data.
@@ -130,8 +129,6 @@ struct Journal {
   bool are_names_in_doubt = false;
   std::string failure;  // empty: none
   std::function<Time()> now = [] { return Time(); };
-  /// As Cluster::meta_started_twice_at().
-  std::function<Time()> meta_started_twice_at = [] { return Time(-1); };
   /// Which servers hold a block together now.
   std::function<std::map<Range, std::vector<Slot>>()> holders;
   /// Whether the server is in the range's list now, complete or not.

@@ -12,36 +12,38 @@ namespace mendfs::sim {
 namespace {
 
 constexpr Duration kCrawlingLatencyMax = 400ms;
+/// A typical cluster must survive about so many kinds of faults. If a seed draws all of them, one strikes every
+/// `mean_gap_` on average. This is a constant so that a new kind does not move the times of the others.
+constexpr std::uint64_t kFaultRarity = 34;
+/// The same for the fewer kinds of begin_again().
+constexpr std::uint64_t kPassingFaultRarity = 17;
 
-std::unique_ptr<Upgrader> upgrader_for(const Shape& shape, Cluster& cluster, Users& users, Journal& journal,
-                                       std::uint64_t seed) {
-  if (!shape.has(Ingredient::Upgrade) && !shape.has(Ingredient::UpgradeFrom17)) return nullptr;
-  const Level from = shape.has(Ingredient::Upgrade) ? kLevel : Level{17};
-  return std::make_unique<Upgrader>(cluster, users, journal, seed, from, shape.has(Ingredient::KillClient),
-                                    shape.has(Ingredient::LateFinish));
+std::unique_ptr<Upgrader> upgrader_for(const Shape& shape, Cluster& cluster, Users& users, Journal& journal) {
+  if (!shape.has(Ingredient::Upgrade)) return nullptr;
+  return std::make_unique<Upgrader>(cluster, users, journal, shape.random_of(Ingredient::Upgrade, "restarts").next(),
+                                    shape.has(Ingredient::KillClient));
 }
 
 }  // namespace
 
-FaultPlan::FaultPlan(const Shape& shape, Cluster& cluster, Users& users, Journal& journal, std::uint64_t seed)
+FaultPlan::FaultPlan(const Shape& shape, Cluster& cluster, Users& users, Journal& journal)
     : shape_(shape),
       cluster_(cluster),
       users_(users),
       world_(cluster.world()),
       journal_(journal),
-      random_(seed),
+      random_(random_for(shape.seed, "fault plan")),
       log_("fault", world_.process("monitor").loop()),
       victim_(static_cast<Slot>(random_.below(cluster.slot_count()))),
       mean_gap_(std::chrono::milliseconds(random_.between(60, 1'000)) * (shape.has(Ingredient::LongAbsences) ? 4 : 1)),
-      upgrader_(upgrader_for(shape, cluster, users, journal, seed + 1)),
+      upgrader_(upgrader_for(shape, cluster, users, journal)),
       operator_(cluster),
       meta_operator_(cluster) {
   for (auto i = static_cast<std::size_t>(Ingredient::KillData); i <= static_cast<std::size_t>(Ingredient::FailDisk);
        ++i)
     allow(static_cast<Ingredient>(i));
   allow_losses();
-  // Each costs a rebuild, and two make a pair.
-  while (at_rest_.size() > 2) at_rest_.erase(at_rest_.begin() + static_cast<long>(random_.below(at_rest_.size())));
+  keep_two_at_rest();
   allow(Ingredient::AddServer);
   allow(Ingredient::DrainServer);
   allow(Ingredient::ReturnServer);
@@ -61,6 +63,7 @@ FaultPlan::FaultPlan(const Shape& shape, Cluster& cluster, Users& users, Journal
   allow_host_faults();
   if (!shape.has(Ingredient::LostMessages)) return;
   journal_.troubled_until = Time::max();
+  random_ = shape.random_of(Ingredient::LostMessages, "rates");
   NetworkFaults& network = world_.network().faults();
   if (!random_.one_in(3)) network.lost_per_million = static_cast<std::uint32_t>(random_.between(100, 5'000));
   if (network.lost_per_million == 0 || random_.one_in(2))
@@ -69,9 +72,13 @@ FaultPlan::FaultPlan(const Shape& shape, Cluster& cluster, Users& users, Journal
 
 void FaultPlan::allow(Ingredient fault, bool is_amid_others) {
   if (!is_amid_others && shape_.has(fault)) at_rest_.push_back(fault);
-  if (!is_amid_others) return;
-  kinds_.push_back(fault);
-  enabled_.set(fault, shape_.has(fault));
+  if (is_amid_others) enabled_.set(fault, shape_.has(fault));
+}
+
+/// Each loss at rest costs a rebuild, and two are enough to make a pair.
+void FaultPlan::keep_two_at_rest() {
+  const auto rank_of = [this](Ingredient fault) { return shape_.random_of(fault, "rank").next(); };
+  while (at_rest_.size() > 2) at_rest_.erase(std::ranges::max_element(at_rest_, {}, rank_of));
 }
 
 /// specification/faults.md: "R copies survive R - 1 losses". What was written to one copy only may be lost with it.
@@ -79,7 +86,8 @@ void FaultPlan::allow_losses() {
   const Cluster::Redundancy& redundancy = cluster_.redundancy();
   const bool has_hosts = shape_.host_count() > 1;
   const bool writes_all = redundancy.write_min == redundancy.copy_count;
-  if (redundancy.copy_count > 1) allow(Ingredient::FlipBits, writes_all && !random_.one_in(3));
+  const bool flips_at_rest = shape_.random_of(Ingredient::FlipBits, "waits").one_in(3);
+  if (redundancy.copy_count > 1) allow(Ingredient::FlipBits, writes_all && !flips_at_rest);
   // The good copy of a damaged block may be anywhere, and need not be synced yet.
   const bool is_intact = !enabled(Ingredient::FlipBits);
   if (is_intact && has_hosts) allow(Ingredient::PowerCutHost);
@@ -101,6 +109,7 @@ bool FaultPlan::strike_at_rest() {
   at_rest_.pop_back();
   const HolderTable lists = cluster_.lists();
   while (lists.ranges_of(victim_).empty()) victim_ = (victim_ + 1) % cluster_.slot_count();
+  random_ = shape_.random_of(fault, "at rest");
   perform(fault);
   cluster_.start_all();
   journal_.troubled_until = world_.now() + kFaultFeltFor;
@@ -113,21 +122,27 @@ void FaultPlan::begin() {
   world_.network().set_delivery_hook([this](ProcessId, ProcessId) {
     if (messages_left_ > 0 && --messages_left_ == 0) std::exchange(waiting_strike_, nullptr)();
   });
-  schedule_next();
+  for (std::size_t i = 0; i < kIngredientCount; ++i)
+    if (const auto fault = static_cast<Ingredient>(i); enabled(fault))
+      schedule(fault, shape_.random_of(fault, "strikes"), kFaultRarity);
   age_files();
   if (upgrader_) upgrader_->begin();
-  if (shape_.has(Ingredient::OldCopy)) world_.after(some_time(3s), [this] { back_up_victim(); });
+  if (!shape_.has(Ingredient::OldCopy)) return;
+  random_ = shape_.random_of(Ingredient::OldCopy, "backup");
+  const Duration backup_after = some_time(3s);
+  world_.after(backup_after, as_later_step([this] { back_up_victim(); }));
 }
 
 void FaultPlan::begin_again(Duration drain_after) {
   using enum Ingredient;
-  kinds_ = {KillData, KillMeta,   PowerCutData, Partition,    BreakConnections, Clog,
-            Pause,    WrongClock, SlowDisk,     HangDisk,     DamageIndex,      FillDisk,
-            FailDisk, Scrub,      KillHost,     PowerCutHost, UnplugHost};
   mean_gap_ = std::min<Duration>(mean_gap_, 500ms);
   active_ = true;
-  schedule_next();
+  for (const Ingredient fault :
+       {KillData, KillMeta, PowerCutData, Partition, BreakConnections, Clog, Pause, WrongClock, SlowDisk, HangDisk,
+        DamageIndex, FillDisk, FailDisk, Scrub, KillHost, PowerCutHost, UnplugHost})
+    if (enabled(fault)) schedule(fault, shape_.random_of(fault, "strikes before a rescue"), kPassingFaultRarity);
   world_.after(drain_after, [this] {
+    random_ = shape_.random_of(RescueAmidFaults, "drain");
     const std::vector<Slot> slots = cluster_.slots_on(any_host());
     drain({slots[random_.below(slots.size())]}, DrainServer);
   });
@@ -145,6 +160,7 @@ void FaultPlan::stop() {
 
 void FaultPlan::heal() {
   active_ = false;
+  ++heal_count_;
   journal_.troubled_until = std::min(journal_.troubled_until, world_.now() + kFaultFeltFor);
   for (Slot slot = 0; slot < cluster_.slot_count(); ++slot)
     if (cluster_.is_retired(slot)) cluster_.data(slot).kill();
@@ -180,12 +196,27 @@ Duration FaultPlan::some_time(Duration most) {
   return Duration(random_.below(static_cast<std::uint64_t>(most.count()) + 1));
 }
 
-void FaultPlan::schedule_next() {
-  world_.after(some_time(mean_gap_ * 2), [this] {
-    if (!active_) return;
-    strike();
-    schedule_next();
+void FaultPlan::schedule(Ingredient fault, SimRandom own, std::uint64_t rarity) {
+  // The kind strikes at one in `rarity` of its ticks. This needs no floating point, whose results vary with the
+  // library.
+  Duration delay{};
+  do {
+    delay += Duration(own.below(2 * static_cast<std::uint64_t>(mean_gap_.count()) + 1));
+  } while (!own.one_in(rarity));
+  const std::uint64_t choices = own.next();
+  world_.after(delay, [this, fault, own, rarity, choices, heals_before = heal_count_] {
+    if (heals_before != heal_count_) return;
+    random_ = SimRandom(choices);
+    perform(fault);
+    schedule(fault, own, rarity);
   });
+}
+
+std::function<void()> FaultPlan::as_later_step(std::function<void()> work) {
+  return [this, choices = random_.next(), step = std::move(work)] {
+    random_ = SimRandom(choices);
+    step();
+  };
 }
 
 /// specification/faults.md: "Data without an fsync is synced within 5 s". A dataserver must run for that, and have
@@ -219,11 +250,6 @@ void FaultPlan::age_files() {
   // The oracle of a clone that is refused begins anew.
   for (const auto& file : journal_.files) marks.push_back(file->may_be_empty ? 0 : file->model.seen_by_others().bytes);
   if (active_) world_.after(1s, [this] { age_files(); });
-}
-
-void FaultPlan::strike() {
-  const Ingredient fault = kinds_[random_.below(kinds_.size())];
-  if (enabled(fault)) perform(fault);
 }
 
 void FaultPlan::count(Ingredient fault) {
@@ -340,7 +366,6 @@ void FaultPlan::perform(Ingredient fault) {
 
 bool FaultPlan::has_settled() {
   meta_operator_.accept();
-  if (operator_.is_told_to_finish_upgrade() && finish_upgrade()) has_finished_early_ = true;
   operator_.drain_refused();
   if (world_.now() < slow_disk_told_until_ && may_lists_shrink()) return false;
   if (stopping_count_ > 0 || !slow_.empty() || meta_operator_.is_busy() || !operator_.switch_off_left()) return false;
@@ -351,7 +376,7 @@ bool FaultPlan::has_settled() {
 void FaultPlan::at_some_message(std::function<void()> strike) {
   if (messages_left_ > 0) return;
   messages_left_ = random_.between(1, 200);
-  waiting_strike_ = std::move(strike);
+  waiting_strike_ = as_later_step(std::move(strike));
 }
 
 /// Mostly short; sometimes longer than any lease or silence.

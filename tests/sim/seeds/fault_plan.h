@@ -11,11 +11,15 @@
 // soon holds. A group of them promises more: it loses nothing. After stop() everything is up and connected.
 //
 // A loss that the cluster need not survive amid the other faults of its seed strikes later, when all is whole again.
+//
+// Each kind of fault has a generator of its own, which gives the times of its strikes and a seed for the choices of
+// each strike. So the other kinds strike at the same times, whether or not the seed has drawn that kind.
 #pragma once
 
 #include <array>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -39,7 +43,7 @@ constexpr Duration kUsualLatencyMax = std::chrono::milliseconds(2);
 
 class FaultPlan {
  public:
-  FaultPlan(const Shape& shape, Cluster& cluster, Users& users, Journal& journal, std::uint64_t seed);
+  FaultPlan(const Shape& shape, Cluster& cluster, Users& users, Journal& journal);
   FaultPlan(const FaultPlan&) = delete;
   FaultPlan& operator=(const FaultPlan&) = delete;
 
@@ -60,10 +64,6 @@ class FaultPlan {
   void wipe_all_copies();
   /// As `mend declare-lost`, which must give up nothing that a dataserver still has.
   void declare_lost(const Ranges& ranges);
-  /// Of an upgrade that has waited until now. False: there is none.
-  bool finish_upgrade() { return upgrader_ && upgrader_->finish_now(); }
-  /// An upgrade that was to wait has been finished, because a migration asked for that.
-  bool has_finished_early() const { return has_finished_early_; }
   /// The disks of dataservers that have left count no more.
   void switch_off_left() { (void)operator_.switch_off_left(); }
   /// Then: how all files are kept.
@@ -71,11 +71,10 @@ class FaultPlan {
   bool is_told_to_make_room() const { return operator_.is_told_to_make_room() || cluster_.is_drain_short(); }
   void drain_refused() { operator_.drain_refused(); }
   void set_redundancy_again() { operator_.set_again(); }
-  /// Sets the stripe and the audit of an empty filesystem, as `mend init` does. Level 17 refuses that.
+  /// Sets the stripe and the audit of an empty filesystem, as `mend init` does.
   void set_first();
-  /// Sets them if they had to wait for an upgrade. Then turns the audit on, so that reads repair all copies. False:
-  /// nothing is left to set. Requires: kept().
-  bool set_at_rest();
+  /// Turns the audit on, so that reads repair all copies. Returns false if it is on already. Requires: kept().
+  bool turn_audit_on();
   /// Whether writes to some range may go on without a holder.
   bool may_lists_shrink();
   bool has_flipped() const { return has_flipped_; }
@@ -96,9 +95,12 @@ class FaultPlan {
   void trouble_for(Duration length);
   bool may_lose_a_store();
   bool may_start_on_damage();
-  void schedule_next();
+  void keep_two_at_rest();
+  /// Schedules the strikes of one kind until heal(). Their mean distance is `rarity` times `mean_gap_`.
+  void schedule(Ingredient fault, SimRandom own, std::uint64_t rarity);
+  /// Returns `work` as a later step of the present strike, whose choices do not depend on the strikes in between.
+  std::function<void()> as_later_step(std::function<void()> work);
   void age_files();
-  void strike();
   void perform(Ingredient fault);
   /// Now, or before one of the next deliveries: so a crash comes between any
   /// two messages.
@@ -145,7 +147,6 @@ class FaultPlan {
   void break_locks();
   void scrub();
   void set_redundancy();
-  void migrate_to(std::uint64_t copies, std::uint64_t block_size);
   void reset(const std::vector<Slot>& slots);
   bool meta_is_in_time();
   Time metadata_kept_until() const;
@@ -163,7 +164,7 @@ class FaultPlan {
   Users& users_;
   SimWorld& world_;
   Journal& journal_;
-  SimRandom random_;
+  SimRandom random_;  // Each strike seeds it anew.
   RecordingLogger log_;
   Slot victim_;
   std::optional<std::pair<Slot, SimProcess::Backup>> backup_;
@@ -171,13 +172,12 @@ class FaultPlan {
   std::unique_ptr<Upgrader> upgrader_;
   Operator operator_;
   MetaOperator meta_operator_;
-  std::vector<Ingredient> kinds_;  // that this run may have
   Ingredients enabled_;
   std::vector<Ingredient> at_rest_;  // the last one strikes first
   Duration furthest_ahead_{};        // of any clock
   bool active_ = false;
   bool has_flipped_ = false;
-  bool has_finished_early_ = false;
+  std::uint64_t heal_count_ = 0;  // A strike that was scheduled before the last heal() is dropped.
   std::array<std::uint64_t, kIngredientCount> counts_{};
   /// For each of the last seconds, what was settled of each file before it.
   std::deque<std::vector<FileModel::Mark>> settled_;

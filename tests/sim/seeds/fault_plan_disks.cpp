@@ -69,18 +69,20 @@ void FaultPlan::damage_index() {
   journal_.lose_index(slot);
   process.kill();
   process.kv().corrupt(store::kIndexName);
-  // disk-format.md: it "may be deleted". A store of level 17 has none.
+  // disk-format.md: it "may be deleted".
   if (random_.one_in(4)) (void)process.disk().remove_now("inventory");
   if (cluster_.is_retired(slot) || random_.one_in(2)) return restart_later(process);
   // It is killed while it builds the index.
   cluster_.start(process);
-  world_.after(some_time(80ms), [this, &process, slot] {
+  const Duration kill_after = some_time(80ms);
+  std::function<void()> kill_if_starting = as_later_step([this, &process, slot] {
     Cluster::DataHost* const host = cluster_.data_host(slot);
     if (!active_ || !process.alive() || host == nullptr || host->server().store() != nullptr) return;
     log_.debug("kill {} while it starts", process.name());
     process.kill();
     restart_later(process);
   });
+  world_.after(kill_after, std::move(kill_if_starting));
 }
 
 void FaultPlan::flip_bits() {
@@ -212,6 +214,7 @@ void FaultPlan::free_meta_disk() {
 /// started again without a reboot, so the kernel still shows the pages that it could not write.
 void FaultPlan::fail_disk(Ingredient fault, SimProcess& process) {
   const DiskOperation failing = random_.one_in(2) ? DiskOperation::Write : DiskOperation::Sync;
+  const std::uint64_t choices = random_.next();
   process.disk().set_fault([=, this, &process, left = random_.between(1, 20)](
                                DiskOperation operation, const std::string& name) mutable -> std::optional<Error> {
     if (operation != failing || left == 0 || --left > 0) return std::nullopt;
@@ -228,6 +231,7 @@ void FaultPlan::fail_disk(Ingredient fault, SimProcess& process) {
       };
     }
     ++stopping_count_;
+    random_ = SimRandom(choices);
     await_stop(process, world_.now() + 20s, std::move(if_running));
     return Error{ErrorCode::Io, name + ": Input/output error"};
   });
@@ -235,7 +239,7 @@ void FaultPlan::fail_disk(Ingredient fault, SimProcess& process) {
 
 /// A program of the simulation only says that it ends.
 void FaultPlan::await_stop(SimProcess& process, Time until, std::function<void()> if_running) {
-  world_.after(5ms, [this, &process, until, if_running = std::move(if_running)] {
+  std::function<void()> look = as_later_step([this, &process, until, if_running = std::move(if_running)] {
     const bool has_ended = cluster_.has_ended(process);
     if (!has_ended && process.alive() && world_.now() < until) return await_stop(process, until, if_running);
     --stopping_count_;
@@ -244,9 +248,11 @@ void FaultPlan::await_stop(SimProcess& process, Time until, std::function<void()
     process.kill();
     active_ ? restart_later(process) : cluster_.start(process);
   });
+  world_.after(5ms, std::move(look));
 }
 
 void FaultPlan::wipe_all_copies() {
+  random_ = shape_.random_of(Ingredient::WipeAllCopies, "range");
   const HolderTable lists = cluster_.lists();
   const auto any = std::next(lists.lists().begin(), static_cast<long>(random_.below(lists.lists().size())));
   const std::vector<Slot> slots = any->second.slots();

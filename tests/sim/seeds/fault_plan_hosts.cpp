@@ -232,36 +232,25 @@ void FaultPlan::set_redundancy() {
   const auto copies = static_cast<std::uint32_t>(random_.between(2, std::min(4u, cluster_.slot_count())));
   const std::uint32_t block_size = kBlockSizeDefault << random_.below(3);
   count(Ingredient::SetRedundancy);
-  migrate_to(copies, block_size);
-}
-
-void FaultPlan::migrate_to(std::uint64_t copies, std::uint64_t block_size) {
-  const std::uint64_t stripe_size = block_size * shape_.any_stripe_blocks(random_);
+  const std::uint64_t stripe_size = std::uint64_t{block_size} * shape_.any_stripe_blocks(random_);
   journal_.settings.emplace(copies, block_size, stripe_size);
   log_.debug("keep {} copies in blocks of {} bytes and stripes of {}", copies, block_size, stripe_size);
   operator_.set({copies, block_size, stripe_size});
 }
 
 void FaultPlan::set_first() {
+  random_ = shape_.random_of(Ingredient::Stripes, "first size");
   operator_.set({.stripe_size = std::uint64_t{kBlockSizeDefault} * shape_.any_stripe_blocks(random_),
                  .audit = !shape_.has(Ingredient::NoAudit)});
   if (!world_.run_until([this] { return !operator_.is_busy(); }, 60s)) journal_.fail("the stripe cannot be set");
 }
 
-bool FaultPlan::set_at_rest() {
+bool FaultPlan::turn_audit_on() {
   const Operator::Kept now = *operator_.kept();
-  const Ingredients before = struck();
-  if (shape_.has(Ingredient::Stripes) && !before.has(Ingredient::Stripes)) {
-    count(Ingredient::Stripes);
-    if (now.stripe_size == now.block_size) migrate_to(now.copies, now.block_size);
-  } else if (!*now.audit) {
-    count(Ingredient::NoAudit);
-    operator_.set({.audit = true});
-  } else if (shape_.has(Ingredient::NoAudit) && !before.has(Ingredient::NoAudit)) {
-    operator_.set({.audit = false});
-  } else {
-    return false;
-  }
+  if (now.stripe_size > now.block_size && !struck().has(Ingredient::Stripes)) count(Ingredient::Stripes);
+  if (*now.audit) return false;
+  count(Ingredient::NoAudit);
+  operator_.set({.audit = true});
   return true;
 }
 

@@ -33,8 +33,6 @@ enum class Ingredient {
   CopyOnWrite,
   OneWriteCopy,
   Upgrade,
-  UpgradeFrom17,
-  LateFinish,
   UpgradeGoesBack,
   LongAbsences,
   LostMessages,
@@ -44,7 +42,7 @@ enum class Ingredient {
   // The product does these by itself. Their marked branches tell whether it has.
   Defragment,
   SlowDiskLeaves,
-  // From here on, the FaultPlan makes them happen.
+  // The FaultPlan makes them happen.
   KillData,
   KillMeta,
   KillClient,
@@ -110,6 +108,7 @@ enum class Ingredient {
 };
 constexpr std::size_t kIngredientCount = static_cast<std::size_t>(Ingredient::kCount);
 
+/// An ingredient's generators are derived from its name, so a new name gives it another course in every seed.
 constexpr auto kIngredientNames = std::to_array<std::string_view>({"shared writes",
                                                                    "locks",
                                                                    "names",
@@ -131,8 +130,6 @@ constexpr auto kIngredientNames = std::to_array<std::string_view>({"shared write
                                                                    "copy on write",
                                                                    "write minimum below copies",
                                                                    "upgrade",
-                                                                   "upgrade from 17",
-                                                                   "old level throughout",
                                                                    "upgrade goes back",
                                                                    "long absences",
                                                                    "lost messages",
@@ -199,6 +196,10 @@ constexpr auto kIngredientNames = std::to_array<std::string_view>({"shared write
                                                                    "rollbacks of a folder",
                                                                    "holds"});
 static_assert(kIngredientNames.size() == kIngredientCount);
+
+constexpr std::string_view name_of_ingredient(Ingredient ingredient) {
+  return kIngredientNames[static_cast<std::size_t>(ingredient)];
+}
 
 class Ingredients {
  public:

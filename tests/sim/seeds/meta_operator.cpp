@@ -25,11 +25,6 @@ void MetaOperator::accept() {
   scope_.spawn(accept_when_served());
 }
 
-void MetaOperator::accept_again() {
-  has_restored_ = true;
-  accept();
-}
-
 Task<void> MetaOperator::accept_when_served() {
   for (;;) {
     const Result<rpc::Value> accepted = co_await metaservers_.call("checkpoint.accept", {}, 10s);

@@ -19,7 +19,6 @@ class MetaOperator {
   void restore_in_place();
   /// Gives up the way back from all restores so far, if there were any.
   void accept();
-  void accept_again();
   /// The member leaves the group, loses its directory, and is added again.
   void rejoin(std::size_t member);
   /// Requires, to add it: it runs with a blank directory.

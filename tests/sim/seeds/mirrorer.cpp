@@ -97,7 +97,6 @@ Task<void> Mirrorer::work() {
   Loop& loop = machine_.loop();
   const auto files = co_await mount_patiently(machine_.env(), cluster_.mount_options(machine_));
   for (; !is_stopping_ && journal_.failure.empty(); co_await sleep_for(loop, random_.below(1500) * 1ms)) {
-    if (level_in_use() < mirror::kStreamLevel) continue;
     if (rolls_back_ && !inward_.sent.empty() && random_.one_in(3)) {
       co_await roll_back(*files);
       continue;
@@ -289,7 +288,7 @@ Task<void> Mirrorer::compare(Loop& loop, client::Filesystem& files, Direction* d
 
 Task<void> Mirrorer::check(Loop& loop, client::Filesystem& files, bool has_gone_back) {
   has_gone_back_ = has_gone_back;
-  if (is_cleared_ || level_in_use() < mirror::kStreamLevel) co_return;
+  if (is_cleared_) co_return;
   // Nothing that was felt before is an excuse now.
   const Time troubled_until = std::exchange(journal_.troubled_until, Time(-1));
   for (Direction* const direction : {&inward_, &outward_}) {

@@ -1,6 +1,7 @@
 #include "tests/sim/seeds/restore_drill.h"
 
 #include <fmt/core.h>
+#include <sys/stat.h>
 
 #include <algorithm>
 #include <array>
@@ -13,7 +14,6 @@
 #include "metaserver/group/restore.h"
 #include "metaserver/namespace/records/inode_record.h"
 #include "metaserver/namespace/records/state_keys.h"
-#include "protocol/meta/mode.h"
 #include "rpc/answer.h"
 #include "rpc/client.h"
 #include "tests/members.h"
@@ -28,13 +28,6 @@ namespace {
 
 constexpr const char* kLastFile = "/written before the loss";
 
-bool has_strays_in(const KvStore& checkpoint, InodeNumber inode) {
-  const auto stored = checkpoint.durable.find(metaserver::keys::inode(inode));
-  if (stored == checkpoint.durable.end()) return false;
-  const Result<metaserver::InodeRecord> file = unpack<metaserver::InodeRecord>(stored->second);
-  return file.ok() && (file->attributes.mode & protocol::kHasStrays) != 0;
-}
-
 }  // namespace
 
 bool lacks_room_for_rescue_copy(const answers::ClusterStatus& status) {
@@ -42,12 +35,12 @@ bool lacks_room_for_rescue_copy(const answers::ClusterStatus& status) {
          status.rescue->trouble.value_or("").ends_with("its disk has too little space");
 }
 
-RestoreDrill::RestoreDrill(const Shape& shape, Cluster& cluster, Journal& journal, std::uint64_t seed)
+RestoreDrill::RestoreDrill(const Shape& shape, Cluster& cluster, Journal& journal)
     : shape_(shape),
       cluster_(cluster),
       world_(cluster.world()),
       journal_(journal),
-      random_(seed),
+      random_(random_for(shape.seed, "restore drill")),
       env_(world_.process("meta operator").env()),
       meta_operator_(cluster) {}
 
@@ -84,16 +77,13 @@ void RestoreDrill::perform() {
   const bool is_restored = (!recovers || recover()) && (rescues ? rescue() : recovers || leave_alone()) &&
                            (!restores || restore_in_place()) && (!goes_back || go_back_and_forth()) &&
                            (!accepts || accept_old_metadata()) && (!exports || restore_export());
-  has_accepted_ = is_restored && ask("checkpoint.accept");
-  if (has_accepted_) (void)regroup();
+  if (is_restored && ask("checkpoint.accept")) (void)regroup();
   journal_.troubled_until = world_.now() + kFaultFeltFor;
 }
 
-void RestoreDrill::accept_again() {
-  if (!shape_.has(Ingredient::LateFinish) || cluster_.member_count() == 1 || !has_accepted_) return;
-  meta_operator_.accept_again();
-  if (!world_.run_until([&] { return !meta_operator_.is_busy(); }, kSettlesWithin))
-    journal_.fail("the restore cannot be accepted again");
+void RestoreDrill::begin_step(Ingredient step) {
+  met_.set(step);
+  random_ = shape_.random_of(step, "drill");
 }
 
 /// It goes with a wiped directory.
@@ -103,7 +93,7 @@ bool RestoreDrill::has_old() const {
 
 bool RestoreDrill::go_back_for_good() {
   if (!shape_.has(Ingredient::OldCheckpoint) || !has_old()) return false;
-  met_.set(Ingredient::OldCheckpoint);
+  begin_step(Ingredient::OldCheckpoint);
   cluster_.start_all();
   const std::optional<std::string> saved = leave_alone() ? restore(old_) : std::nullopt;
   if (!saved) return true;
@@ -124,7 +114,7 @@ bool RestoreDrill::recover() {
   // What the survivor lacks is lost, and its disk may have been full or slow until now.
   world_.run_for(2s);
   for (std::size_t member = 1; member < cluster_.member_count(); ++member) wipe(member);
-  met_.set(Ingredient::RecoverMeta);
+  begin_step(Ingredient::RecoverMeta);
   return ask("meta.recover", {rpc::Value(true)}) &&
          world_.run_until([&] { return !cluster_.meta_host()->ended().empty(); }) && start_anew();
 }
@@ -147,7 +137,7 @@ bool RestoreDrill::regroup() {
 }
 
 bool RestoreDrill::restore_in_place() {
-  met_.set(Ingredient::Restore);
+  begin_step(Ingredient::Restore);
   meta_operator_.restore_in_place();
   return start_anew();
 }
@@ -175,7 +165,7 @@ bool RestoreDrill::accept_old_metadata() {
     journal_.fail("the cluster does not become whole after a start of the metaserver: " + cluster_.describe());
     return false;
   }
-  met_.set(Ingredient::AcceptOldMetadata);
+  begin_step(Ingredient::AcceptOldMetadata);
   cluster_.meta().kill();
   cluster_.meta().put_back(backup);
   // Half of those that hold something must answer.
@@ -197,7 +187,7 @@ bool RestoreDrill::accept_old_metadata() {
 }
 
 bool RestoreDrill::go_back_and_forth() {
-  met_.set(Ingredient::WayBack);
+  begin_step(Ingredient::WayBack);
   journal_.migrated.clear();
   const std::optional<std::string> saved = restore(old_);
   if (!saved) return false;
@@ -236,12 +226,6 @@ void RestoreDrill::find_wiped_files(const std::string& saved) {
   }
 }
 
-bool RestoreDrill::has_lost_ring(const Journal::File& file) const {
-  // specification/restore.md: "Its former dataservers count too if it was migrated while the format version was below
-  // 18."
-  return in_wiped_ring_.contains(file.inode) || (moved_before_upgrade_.is_reached() && had_wiped_ring(file));
-}
-
 bool RestoreDrill::had_wiped_ring(const Journal::File& file) const {
   // The ring that the checkpoint knows may have ended before the wipe. It counts if no other dataserver ever held it.
   Ranges lost;
@@ -269,7 +253,8 @@ Task<void> RestoreDrill::use_old_metadata(SimProcess& machine) {
     if (must_have_name && (!opened.ok() || opened->attributes.link_count == 0)) {
       // specification/restore.md: "If all dataservers of a file have lost their disks [...] The file may count as
       // deleted".
-      if (!journal_.excuse(has_lost_ring(*file), "a restored file counts as deleted after its whole ring was wiped"))
+      if (!journal_.excuse(in_wiped_ring_.contains(file->inode),
+                           "a restored file counts as deleted after its whole ring was wiped"))
         journal_.fail(fmt::format("under the old checkpoint, {} has no name", file->name));
       if (opened.ok()) filesystem->release(opened->handle);
       continue;
@@ -299,22 +284,13 @@ Task<Result<void>> RestoreDrill::check_newest(client::Filesystem& filesystem, co
   std::string found(text_of(bytes));
   // specification/restore.md: "If blocks of a file were declared lost, nobody knows how far the file had grown".
   const bool has_lost_end = found.size() < model.size() && have_common_range(ranges_of(file->layouts), journal_.wiped);
-  // specification/restore.md: what a dead mount has left cannot be told "from bytes that were written behind a new hole
-  // of that file below format version 18 [...] The file then ends at that hole".
-  const bool ends_at_hole =
-      found.size() < model.size() && file->got_hole_below_18 &&
-      has_strays_in(cluster_.meta().kv().copy().at(metaserver::checkpoint_path(old_)), file->inode);
-  if (!journal_.excuse(has_lost_end, "a restored file is shorter after all copies were wiped")) {
-    const bool is_cut = journal_.excuse(ends_at_hole, "a restored file of a dead writer ends at a hole below level 18");
-    // One zero more shows that a hole does follow.
-    found.resize(is_cut ? found.size() + 1 : std::max<std::size_t>(found.size(), model.size()));
-  }
+  if (!journal_.excuse(has_lost_end, "a restored file is shorter after all copies were wiped"))
+    found.resize(std::max<std::size_t>(found.size(), model.size()));
   if (const auto wrong = model.check(0, found.size(), found, {model.seen_by_others().bytes, 0}))
     co_return Error{ErrorCode::Corruption, *wrong};
-  // specification/restore.md: "Zeros at the end of a file are missing if `truncate` or `fallocate` created them below
-  // format version 18 [...] or if they stand for a last write that a power cut has lost". They may also be missing "if
-  // only its former dataservers have lost their disks".
-  const bool may_lack_zeros = shape_.has(Ingredient::UpgradeFrom17) || model.may_have_lost() || had_wiped_ring(*file);
+  // specification/restore.md: "Zeros at the end of a file are missing [...] if they stand for a last write that a power
+  // cut has lost". They may also be missing "if only its former dataservers have lost their disks".
+  const bool may_lack_zeros = model.may_have_lost() || had_wiped_ring(*file);
   if (bytes.size() < found.size() && !journal_.excuse(may_lack_zeros, "a restored file lacks zeros at its end"))
     co_return Error{ErrorCode::Corruption, fmt::format("it has {} bytes, not {}", bytes.size(), model.size())};
   co_return Result<void>();
@@ -383,7 +359,7 @@ bool RestoreDrill::has_rescue_copy() {
 }
 
 bool RestoreDrill::rescue() {
-  met_.set(Ingredient::Rescue);
+  begin_step(Ingredient::Rescue);
   std::optional<std::string> promised;
   if (!finish(write_until_loss(cluster_.new_client(), &promised), "nothing can be written before the loss"))
     return false;
@@ -420,7 +396,7 @@ std::set<InodeNumber> RestoreDrill::rescue_amid(FaultPlan& faults) {
   // No oracle of the users allows for the loss of what was done until now.
   world_.run_for(6s);
   if (!has_rescue_copy()) return {};
-  met_.set(Ingredient::RescueAmidFaults);
+  begin_step(Ingredient::RescueAmidFaults);
   LastFiles files(cluster_, journal_, shape_.is_full ? 0 : 3'000);
   if (!finish(files.begin(), "nothing can be written before the loss")) return {};
   const Duration drain_after = std::chrono::milliseconds(random_.between(2'000, 8'000));
@@ -482,7 +458,7 @@ Task<void> RestoreDrill::check_rescued(SimProcess& machine, std::optional<std::s
 }
 
 bool RestoreDrill::restore_export() {
-  met_.set(Ingredient::Export);
+  begin_step(Ingredient::Export);
   const std::optional<rpc::Value> id = ask("checkpoint.export");
   std::string file;
   for (bool is_last = !id; !is_last;) {
@@ -508,8 +484,7 @@ void RestoreDrill::disturb() {
     const Ingredient power_cut = &process == &data ? Ingredient::PowerCutData : Ingredient::PowerCutMeta;
     const Ingredient fault =
         std::array{power_cut, Ingredient::Partition, Ingredient::Pause, Ingredient::KillData}[random_.below(4)];
-    env_.log.debug("{} at {}", shape_.has(fault) ? kIngredientNames[static_cast<std::size_t>(fault)] : "kill",
-                   process.name());
+    env_.log.debug("{} at {}", shape_.has(fault) ? name_of_ingredient(fault) : "kill", process.name());
     if (shape_.has(fault) && fault == Ingredient::Partition) {
       world_.network().block_both_ways(cluster_.meta().id(), data.id());
       world_.run_for(length);

@@ -14,7 +14,6 @@
 #include "answers/cluster_status.h"
 #include "tests/sim/cluster/cluster.h"
 #include "tests/sim/models/journal.h"
-#include "tests/sim/seeds/branch_watch.h"
 #include "tests/sim/seeds/fault_plan.h"
 #include "tests/sim/seeds/meta_operator.h"
 #include "tests/sim/seeds/shape.h"
@@ -26,14 +25,12 @@ bool lacks_room_for_rescue_copy(const answers::ClusterStatus& status);
 
 class RestoreDrill {
  public:
-  RestoreDrill(const Shape& shape, Cluster& cluster, Journal& journal, std::uint64_t seed);
+  RestoreDrill(const Shape& shape, Cluster& cluster, Journal& journal);
 
   /// Makes the old checkpoint, at some moment while the users work.
   void begin();
   /// What the seed has drawn. Fails the run if a step does not work. Requires: nobody writes, and all is whole.
   void perform();
-  /// After the upgrade is finished. At level 17 only the metaserver that was asked knows that a restore was accepted.
-  void accept_again();
   /// All metaservers lose their disks amid faults, a drain and writes, if the seed has drawn that. Returns the data
   /// numbers of the files whose names were too new for a rescue copy. Requires: as perform().
   std::set<InodeNumber> rescue_amid(FaultPlan& faults);
@@ -52,10 +49,11 @@ class RestoreDrill {
   const std::set<InodeNumber>& tops_of_deleted() const { return tops_of_deleted_; }
 
  private:
+  /// Counts the ingredient as met, and lets the drill draw from its generator until the next step begins.
+  void begin_step(Ingredient step);
   bool has_old() const;
   void expect_orphans(const std::string& saved);
   void find_wiped_files(const std::string& saved);
-  bool has_lost_ring(const Journal::File& file) const;
   bool had_wiped_ring(const Journal::File& file) const;
   // Each answers whether to go on.
   bool recover();
@@ -96,13 +94,11 @@ class RestoreDrill {
   MetaOperator meta_operator_;
   std::string old_;  // the name of a checkpoint; empty: none was made
   Ingredients met_;
-  bool has_accepted_ = false;
   std::uint64_t rescued_fence_ = 0;
   std::set<InodeNumber> migrated_in_between_;
   std::map<InodeNumber, InodeNumber> written_tops_;  // by file
   std::set<InodeNumber> tops_of_deleted_;
   std::set<InodeNumber> in_wiped_ring_;
-  BranchWatch<"migration: a file moves below level 18"> moved_before_upgrade_;
   Scope scope_;
 };
 

@@ -70,34 +70,33 @@ Shape any_installed_cluster(SimRandom& random) {
   return shape;
 }
 
-void draw_ingredients(Shape& shape, SimRandom& random) {
+void draw_ingredients(Shape& shape, std::uint64_t seed) {
+  using enum Ingredient;
+  shape.seed = seed;
   Ingredients& drawn = shape.drawn;
-  const std::uint64_t quarters = random.between(1, 3);
-  const auto draw = [&](std::size_t from, std::size_t end) {
-    for (std::size_t i = from; i < end; ++i) drawn.set(static_cast<Ingredient>(i), random.below(4) < quarters);
-  };
-  // Tests and mutants name seeds. Those keep their shapes if a new ingredient is added at the end.
-  constexpr auto kDrawnLastFrom = static_cast<std::size_t>(Ingredient::Rescue);
-  draw(0, kDrawnLastFrom);
-  drawn.set(Ingredient::Group, shape.member_count > 1);
-  drawn.set(Ingredient::FullDisks, shape.is_full);
-  drawn.set(Ingredient::OneWriteCopy, shape.redundancy.write_min < shape.redundancy.copy_count);
-  // These cost most time.
-  for (const Ingredient costly :
-       {Ingredient::LongAbsences, Ingredient::Upgrade, Ingredient::UpgradeFrom17, Ingredient::LargeFiles,
-        Ingredient::SharedWrites, Ingredient::Locks, Ingredient::SmallPages, Ingredient::SetRedundancy,
-        Ingredient::Export, Ingredient::OldCheckpoint, Ingredient::WipeAllCopies})
-    if (random.one_in(2)) drawn.set(costly, false);
-  if (random.one_in(2)) drawn.set(Ingredient::SmallPages, false);
-  if (drawn.has(Ingredient::SmallPages)) shape.page_size = random.between(3, 12);
-  if (drawn.has(Ingredient::UpgradeFrom17)) drawn.set(Ingredient::Upgrade, false);
-  if (!drawn.has(Ingredient::UpgradeFrom17)) drawn.set(Ingredient::LateFinish, false);
-  draw(kDrawnLastFrom, kIngredientCount);
-  if (!drawn.has(Ingredient::Rescue)) drawn.set(Ingredient::RescueAmidFaults, false);
-  if (random.one_in(2)) drawn.set(Ingredient::Mirrors, false);
+  for (std::size_t i = 0; i < kIngredientCount; ++i)
+    drawn.set(static_cast<Ingredient>(i), draws_ingredient(seed, kIngredientNames[i]));
+  drawn.set(Group, shape.member_count > 1);
+  drawn.set(FullDisks, shape.is_full);
+  drawn.set(OneWriteCopy, shape.redundancy.write_min < shape.redundancy.copy_count);
+  // These cost the most time, so only a part of the seeds that draw them keep them.
+  for (const Ingredient costly : {LongAbsences, Upgrade, LargeFiles, SharedWrites, Locks, SmallPages, SetRedundancy,
+                                  Export, OldCheckpoint, WipeAllCopies, Mirrors})
+    if (!shape.random_of(costly, "kept").one_in(costly == SmallPages ? 4 : 2)) drawn.set(costly, false);
+  if (drawn.has(SmallPages)) shape.page_size = shape.random_of(SmallPages, "size").between(3, 12);
+  if (!drawn.has(Rescue)) drawn.set(RescueAmidFaults, false);
 }
 
 }  // namespace
+
+bool draws_ingredient(std::uint64_t seed, std::string_view name) {
+  const std::uint64_t quarters = random_for(seed, "share of the ingredients").between(1, 3);
+  return random_for(seed, name).below(4) < quarters;
+}
+
+SimRandom Shape::random_of(Ingredient ingredient, std::string_view purpose) const {
+  return random_for(seed, fmt::format("{}: {}", name_of_ingredient(ingredient), purpose));
+}
 
 std::uint64_t Shape::any_disk_size(SimRandom& random) const {
   constexpr std::array<std::uint64_t, 10> kUnits{1, 1, 1, 2, 2, 2, 3, 4, 5, 8};
@@ -123,18 +122,17 @@ std::string Shape::describe() const {
 Shape original_shape_of(std::uint64_t seed) {
   SimRandom random(~seed);
   Shape shape = any_cluster(random);
-  draw_ingredients(shape, random);
+  draw_ingredients(shape, seed);
   return shape;
 }
 
 Shape installed_shape_of(std::uint64_t seed) {
   SimRandom random(~seed);
   Shape shape = any_installed_cluster(random);
-  draw_ingredients(shape, random);
+  draw_ingredients(shape, seed);
   using enum Ingredient;
   for (const Ingredient installed : {Trash, Stripes, NoAudit}) shape.drawn.set(installed);
-  // Format version 17 has no stripes.
-  for (const Ingredient excluded : {ShortTrash, UpgradeFrom17, LateFinish}) shape.drawn.set(excluded, false);
+  shape.drawn.set(ShortTrash, false);
   return shape;
 }
 

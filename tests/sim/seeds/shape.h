@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "tests/sim/cluster/cluster.h"
@@ -11,6 +12,7 @@
 namespace mendfs::sim {
 
 struct Shape {
+  std::uint64_t seed = 0;
   std::vector<Cluster::Seat> seats;
   std::size_t member_count = 1;
   Cluster::Redundancy redundancy;
@@ -29,6 +31,9 @@ struct Shape {
   Ingredients drawn;
 
   bool has(Ingredient ingredient) const { return drawn.has(ingredient); }
+  /// Returns the generator of an ingredient for one purpose. It depends only on the seed, the ingredient's name and the
+  /// purpose, so two calls with the same arguments return the same sequence.
+  SimRandom random_of(Ingredient ingredient, std::string_view purpose) const;
   std::size_t host_count() const { return seats.back().host + 1; }
   std::uint64_t any_disk_size(SimRandom& random) const;
   /// Mostly so few that files have many stripes. Without the ingredient it is 1.
@@ -36,8 +41,12 @@ struct Shape {
   std::string describe() const;
 };
 
+/// Returns true if the seed draws the ingredient of that name. Its shape may still lack the ingredient, if that is
+/// costly or does not fit the cluster. A seed draws a quarter, half or three quarters of all names.
+bool draws_ingredient(std::uint64_t seed, std::string_view name);
+
 /// The two kinds of shapes alternate by hundreds: the seeds 0 to 99 have the original layout, 100 to 199 are installed
-/// clusters, and so on. A seed has a quarter, half or three quarters of the ingredients.
+/// clusters, and so on.
 Shape shape_of(std::uint64_t seed);
 /// Three of eight have one host. Of the others, half have disks of several sizes, half of those are full, and every
 /// sixth has more dataservers than one ring has columns.

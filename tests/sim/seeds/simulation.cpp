@@ -70,16 +70,16 @@ class ShortLimits {
 
 class Run {
  public:
-  Run(std::uint64_t seed, Shape shape)
+  explicit Run(Shape shape)
       : shape_(std::move(shape)),
         limits_(shape_),
-        world_(seed),
+        world_(shape_.seed),
         cluster_(world_, shape_.seats, shape_.member_count, shape_.redundancy),
         ballast_(cluster_, first_uid(), shape_.is_installed ? RoutineDrill::kUserCount : 1),
         watch_(cluster_, journal_),
         users_(cluster_, journal_),
-        faults_(shape_, cluster_, users_, journal_, world_.random().next()),
-        drill_(shape_, cluster_, journal_, world_.random().next()),
+        faults_(shape_, cluster_, users_, journal_),
+        drill_(shape_, cluster_, journal_),
         has_sharers_(shape_.has(Ingredient::SharedWrites)),
         has_lockers_(shape_.has(Ingredient::Locks)) {
     if (shape_.is_installed) cluster_.found_on_first_host();
@@ -91,22 +91,21 @@ class Run {
     const auto may_have = [this](const std::string& path, const std::string& bytes) {
       return ballast_.may_have(path, bytes) && (!undoer_ || undoer_->may_have(path, bytes));
     };
+    const std::size_t snapshots_kept_max = shape_.random_of(Ingredient::Snapshots, "number").between(2, 6);
     if (shape_.has(Ingredient::Snapshots))
       snapshotter_.emplace(cluster_, journal_,
                            Snapshotter::Options{.folders = snapshot_folders(),
-                                                .kept_max = world_.random().between(2, 6),
+                                                .kept_max = snapshots_kept_max,
                                                 .has_schedule = shape_.has(Ingredient::Schedules),
                                                 .clones = shape_.has(Ingredient::SnapshotClones),
                                                 .diffs = shape_.has(Ingredient::SnapshotDiffs),
                                                 .holds = shape_.has(Ingredient::Holds),
-                                                .has_true_mtimes = !shape_.has(Ingredient::UpgradeFrom17),
                                                 .may_have = may_have});
-    if (world_.random().one_in(2)) cluster_.hold_after_restore(10s);
+    if (shape_.random_of(Ingredient::Restore, "short hold").one_in(2)) cluster_.hold_after_restore(10s);
     if (shape_.has(Ingredient::CopyOnWrite)) cluster_.copy_on_write();
     cluster_.census_options() = frequent_censuses();
     if (shape_.has(Ingredient::ShortTrash)) cluster_.census_options().keep = 4s;
     journal_.now = [this] { return world_.now(); };
-    journal_.meta_started_twice_at = [this] { return cluster_.meta_started_twice_at(); };
     journal_.holders = [this] { return cluster_.complete_holders(); };
     journal_.is_listed = [this](Slot slot, Range range) {
       return std::ranges::count(cluster_.lists().ranges_of(slot), range) > 0;
@@ -118,6 +117,7 @@ class Run {
   }
 
   Outcome execute() {
+    seed_machines_of("preparation");
     cluster_.start_all();
     const DiskWatch disks(cluster_, journal_);
     begin_settling();
@@ -145,9 +145,7 @@ class Run {
       perform("making more room to begin", &Run::make_room);
     }
     if (!is_made()) journal_.fail("the users cannot make their first files: " + describe());
-    if (undoer_) undoer_->start();
-    if (snapshotter_) snapshotter_->start();
-    if (shape_.has(Ingredient::Mirrors)) start_mirrorer();
+    start_keepers_of_history();
     faults_.begin();
     drill_.begin();
     (void)world_.run_until([&] { return stuck_or_done(); },
@@ -198,6 +196,14 @@ class Run {
     return outcome;
   }
 
+  /// A new machine takes the seed of its own generator from the world's generator. This call gives the machines that
+  /// are made next the same seeds, whatever was made before them. Each name may be used only once, or two mounts would
+  /// choose the same session.
+  void seed_machines_of(std::string_view name) {
+    world_.random() = random_for(shape_.seed, fmt::format("machines: {}", name));
+  }
+  void seed_machines_of(Ingredient ingredient) { seed_machines_of(name_of_ingredient(ingredient)); }
+
   /// A fault has ended, or somebody has given a command.
   void begin_settling() { deadline_ = world_.now() + kSettlesWithin; }
   Duration patience() const { return deadline_ - world_.now(); }
@@ -215,7 +221,7 @@ class Run {
       begin_settling();
     };
     const std::vector<std::size_t> hosts = cluster_.hosts();
-    SimRandom& random = world_.random();
+    SimRandom random = random_for(shape_.seed, "routine drill");
     const auto any_host = [&] { return hosts[random.below(hosts.size())]; };
     step([&] { return routine.prepare(); });
     step([&] { return routine.meddle(RoutineDrill::kAdministrator + 1); });
@@ -252,7 +258,7 @@ class Run {
 
   void start_users() {
     WorkerOptions options;
-    options.operation_count = static_cast<std::uint32_t>(world_.random().between(60, 120));
+    options.operation_count = static_cast<std::uint32_t>(random_for(shape_.seed, "operations").between(60, 120));
     if (shape_.is_installed) options.block_size = installed().block_size;
     options.uid = first_uid();
     options.unlinks = shape_.has(Ingredient::OpenUnlinked);
@@ -262,13 +268,28 @@ class Run {
     options.upgrades_workers = shape_.has(Ingredient::UpgradeWorker);
     if (shape_.has(Ingredient::LargeFiles)) options.file_size_max *= shape_.is_full ? 2 : 4;
     if (shape_.has(Ingredient::LongAbsences)) options.pause_max *= kLongRunFactor;
+    seed_machines_of("writers");
     users_.start(options, shape_.has(Ingredient::Names));
+    seed_machines_of(Ingredient::SharedWrites);
     if (has_sharers_) users_.start_sharers();
+    seed_machines_of(Ingredient::Locks);
     if (has_lockers_) users_.start_lockers();
+    seed_machines_of("making room");
+  }
+
+  /// Starts the users of the trash, of snapshots and of mirrors.
+  void start_keepers_of_history() {
+    seed_machines_of(Ingredient::Trash);
+    if (undoer_) undoer_->start();
+    seed_machines_of(Ingredient::Snapshots);
+    if (snapshotter_) snapshotter_->start();
+    seed_machines_of(Ingredient::Mirrors);
+    if (shape_.has(Ingredient::Mirrors)) start_mirrorer();
+    seed_machines_of("new servers and audits");
   }
 
   void start_mirrorer() {
-    mirrorer_.emplace(cluster_, journal_, world_.random().next(), shape_.is_full,
+    mirrorer_.emplace(cluster_, journal_, shape_.random_of(Ingredient::Mirrors, "runs").next(), shape_.is_full,
                       shape_.has(Ingredient::FolderRollbacks));
     // The name of a new file may go with the metaserver's power. specification/faults.md: "Metadata operations of the
     // last 50 ms may be lost".
@@ -283,10 +304,8 @@ class Run {
     all.add(drill_.met());
     for (const Ingredient given :
          {Ingredient::LargeFiles, Ingredient::Group, Ingredient::FullDisks, Ingredient::CopyOnWrite,
-          Ingredient::OneWriteCopy, Ingredient::UpgradeFrom17, Ingredient::LostMessages, Ingredient::SmallPages})
+          Ingredient::OneWriteCopy, Ingredient::Upgrade, Ingredient::LostMessages, Ingredient::SmallPages})
       all.set(given, shape_.has(given));
-    all.set(Ingredient::LateFinish, shape_.has(Ingredient::LateFinish) && !faults_.has_finished_early());
-    all.set(Ingredient::Upgrade, shape_.has(Ingredient::Upgrade) || shape_.has(Ingredient::UpgradeFrom17));
     all.set(Ingredient::Defragment, defragmented_.is_reached());
     all.set(Ingredient::SlowDiskLeaves, slow_disk_left_.is_reached());
     all.set(Ingredient::Versions, undoer_ && undoer_->has_made_versions());
@@ -349,8 +368,7 @@ class Run {
     do {
       begin_settling();
       if (!becomes_whole()) return;
-    } while (faults_.strike_at_rest() || faults_.finish_upgrade() || faults_.set_at_rest());
-    drill_.accept_again();
+    } while (faults_.strike_at_rest() || faults_.turn_audit_on());
     const Time before_rescue = world_.now();
     // specification/restore.md: for a file that was created since, "garbage collection puts its data into the trash as
     // an orphan".
@@ -446,9 +464,6 @@ class Run {
         journal_.fail("the cluster does not become whole: " + faults_.describe_waiting() + cluster_.describe());
       } else if (shape_.is_full && (lacks_room || cluster_.is_drain_short())) {
         if (lacks_room) full_percent_ -= kRoomStep;
-        // backup.md: "Close the undo window [...] if space runs short". specification/restore.md: "Below format version
-        // 18, only the leader knows that a restore was accepted."
-        drill_.accept_again();
         perform("making room", &Run::make_room);
         room_due = world_.now() + kRoomMadeEvery;
       } else if (shape_.is_full && is_waiting && journal_.short_disk_at + 1s > world_.now() && !has_grown_) {
@@ -684,7 +699,7 @@ class Run {
     // So long the metaserver takes to miss a dataserver.
     co_await sleep_for(env.loop, 3s);
     if (late.is_reached()) note("a dataserver misses a heartbeat on a hard disk");
-    if (level_in_use() >= 18) co_await lose_mount_on_slow_disks(env, settled_list);
+    co_await lose_mount_on_slow_disks(env, settled_list);
     set_latencies(kUsualLatencyMin, kUsualLatencyMax, Serving::SideBySide);
     const Result<answers::ClusterStatus> after = co_await leader_status();
     if (!before.ok() || !after.ok() || after->epoch != before->epoch) co_return note("hard disks cause an election");
@@ -698,7 +713,7 @@ class Run {
     const std::vector<std::size_t> hosts = cluster_.hosts();
     if (!journal_.failure.empty()) return;
     begin_settling();
-    const std::size_t host = hosts[world_.random().below(hosts.size())];
+    const std::size_t host = hosts[random_for(shape_.seed, "last lost host").below(hosts.size())];
     const std::string within = find_range_within(cluster_, host);
     if (faults_.keeps_hosts_apart()) note(within);
     // A damaged block of the ballast is mended only once it was read, or scrubbed.
@@ -1015,16 +1030,6 @@ class Run {
 
 }  // namespace
 
-Outcome simulate(std::uint64_t seed) { return Run(seed, shape_of(seed)).execute(); }
-
-Outcome simulate_original(std::uint64_t seed) { return simulate_before(Ingredient::kCount, seed); }
-
-Outcome simulate_before(Ingredient end, std::uint64_t seed) {
-  Shape shape = original_shape_of(seed);
-  for (auto i = static_cast<std::size_t>(end); i < kIngredientCount; ++i)
-    shape.drawn.set(static_cast<Ingredient>(i), false);
-  Run run(seed, std::move(shape));
-  return run.execute();
-}
+Outcome simulate(std::uint64_t seed) { return Run(shape_of(seed)).execute(); }
 
 }  // namespace mendfs::sim

@@ -26,9 +26,5 @@ struct Outcome {
 
 /// Everything that happens follows from the seed.
 Outcome simulate(std::uint64_t seed);
-/// The same with the original layout, whichever kind of shape the seed has in a run of many seeds.
-Outcome simulate_original(std::uint64_t seed);
-/// That without the ingredients from `end` on. So a seed that a test names stays as it was when that was written.
-Outcome simulate_before(Ingredient end, std::uint64_t seed);
 
 }  // namespace mendfs::sim

@@ -262,7 +262,7 @@ Task<void> Snapshotter::take(client::Filesystem& filesystem) {
   const Kept& later = kept_.back();
   for (const Kept& earlier : kept_) {
     if (&earlier == &later || earlier.folder != later.folder || !earlier.entries || !later.entries) continue;
-    if (options_.has_true_mtimes) check_mtimes(earlier, later);
+    check_mtimes(earlier, later);
     if (options_.diffs) co_await check_diff(filesystem, &earlier, &later);
   }
 }

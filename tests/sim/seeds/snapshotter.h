@@ -28,7 +28,6 @@ class Snapshotter {
     bool clones = false;
     bool diffs = false;
     bool holds = false;
-    bool has_true_mtimes = true;  // as from level 18 on
     /// The oracle of files that the journal does not have, by their paths from the root.
     std::function<bool(const std::string& path, const std::string& bytes)> may_have = {};
   };

@@ -3,7 +3,6 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <utility>
 
 #include "env/future.h"
 #include "tests/members.h"
@@ -11,7 +10,7 @@
 namespace mendfs::sim {
 
 bool Upgrader::is_old_and_alive(SimProcess* process) const {
-  return process->alive() && process->loop().levels().newest < next_;
+  return process->alive() && process->loop().levels().newest < kNextLevel;
 }
 
 /// A dataserver that is about to be added is no reason to refuse, and would be refused itself afterwards.
@@ -22,18 +21,14 @@ bool Upgrader::has_old_outsider() const {
   return false;
 }
 
-Upgrader::Upgrader(Cluster& cluster, Users& users, Journal& journal, std::uint64_t seed, Level from,
-                   bool may_kill_users, bool waits)
+Upgrader::Upgrader(Cluster& cluster, Users& users, Journal& journal, std::uint64_t seed, bool may_kill_users)
     : cluster_(cluster),
       users_(users),
       journal_(journal),
       random_(seed),
       may_kill_users_(may_kill_users),
-      from_(from),
-      next_(static_cast<Level>(from + 1)),
       env_(cluster.world().process("upgrader").env()),
-      metaservers_(env_.loop, env_.network, cluster.meta_addresses()),
-      waits_(waits) {
+      metaservers_(env_.loop, env_.network, cluster.meta_addresses()) {
   cluster.world().set_release_hook([this](const SimProcess& process) { return release_for(process); });
 }
 
@@ -48,15 +43,15 @@ std::vector<SimProcess*> Upgrader::servers() {
 }
 
 Level Upgrader::release_for(const SimProcess& process) {
-  if (phase_ >= Phase::Forward) return next_;
+  if (phase_ >= Phase::Forward) return kNextLevel;
   // A new filesystem has the newest level of its first leader.
-  if (phase_ == Phase::Founding && process.name().starts_with("meta")) return from_;
-  if (!may_kill_users_ && process.name().starts_with("client")) return next_;
+  if (phase_ == Phase::Founding && process.name().starts_with("meta")) return kLevel;
+  if (!may_kill_users_ && process.name().starts_with("client")) return kNextLevel;
   const bool is_old = random_.one_in(2);
   const bool is_server = process.name().starts_with("meta") || process.name().starts_with("data");
   if (is_server && !is_old) once_new_.insert(&process);
   if (is_old && phase_ == Phase::Mixed && once_new_.contains(&process)) has_gone_back_ = true;
-  return is_old ? from_ : next_;
+  return is_old ? kLevel : kNextLevel;
 }
 
 void Upgrader::begin() {
@@ -88,13 +83,7 @@ void Upgrader::go_forward() {
     for (std::size_t which = 0; which < users_.count(); ++which) users_.kill(which);
     users_.restart_dead();
   }
-  if (!waits_) scope_.spawn(finish());
-}
-
-bool Upgrader::finish_now() {
-  if (!std::exchange(waits_, false)) return false;
   scope_.spawn(finish());
-  return true;
 }
 
 void Upgrader::stop() {
@@ -114,7 +103,7 @@ Task<void> Upgrader::finish() {
     parameters.emplace_back(is_forced);
     const Result<rpc::Value> answer = co_await metaservers_.call("upgrade.finish", std::move(parameters), 25s);
     const rpc::Struct* done = answer.ok() ? answer->get<rpc::Struct>() : nullptr;
-    if (done != nullptr && rpc::number(*done, "level") == next_) break;
+    if (done != nullptr && rpc::number(*done, "level") == kNextLevel) break;
     if (!answer.ok()) env_.log.debug("upgrade.finish: {}", answer.error().message);
   }
   phase_ = Phase::Finished;
@@ -130,11 +119,11 @@ void Upgrader::check_logs() {
 }
 
 bool Upgrader::is_done() {
-  if (phase_ != Phase::Finished) return waits_;
+  if (phase_ != Phase::Finished) return false;
   // A dataserver that was never adopted, or has left, hears nothing.
   const HolderTable lists = cluster_.lists();
   for (Slot slot = 0; slot < cluster_.slot_count(); ++slot)
-    if (!lists.ranges_of(slot).empty() && cluster_.data(slot).loop().levels().in_use != next_) return false;
+    if (!lists.ranges_of(slot).empty() && cluster_.data(slot).loop().levels().in_use != kNextLevel) return false;
   return true;
 }
 

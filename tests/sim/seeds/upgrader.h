@@ -15,10 +15,8 @@ namespace mendfs::sim {
 class Upgrader {
  public:
   /// Before any server starts. Processes that are made later are of the next release, and so is the test itself.
-  /// `may_kill_users`: otherwise none of them is old. `waits`: all become new, but the old level stays until
-  /// finish_now().
-  Upgrader(Cluster& cluster, Users& users, Journal& journal, std::uint64_t seed, Level from, bool may_kill_users,
-           bool waits);
+  /// `may_kill_users`: otherwise none of them is old.
+  Upgrader(Cluster& cluster, Users& users, Journal& journal, std::uint64_t seed, bool may_kill_users);
   Upgrader(const Upgrader&) = delete;
   Upgrader& operator=(const Upgrader&) = delete;
   ~Upgrader();
@@ -26,15 +24,15 @@ class Upgrader {
   void begin();
   /// Restarts all that is still old, at once.
   void stop();
-  /// False: it has not waited.
-  bool finish_now();
-  /// All servers use the next level, or it waits.
+  /// All servers use the next level.
   bool is_done();
   /// A server has started with the old release after it had run with the new one.
   bool has_gone_back() const { return has_gone_back_; }
   std::string describe() const;
 
  private:
+  static constexpr Level kNextLevel = kLevel + 1;
+
   Level release_for(const SimProcess& process);
   bool is_old_and_alive(SimProcess* process) const;
   bool has_old_outsider() const;
@@ -49,14 +47,11 @@ class Upgrader {
   Journal& journal_;
   SimRandom random_;
   const bool may_kill_users_;
-  const Level from_;
-  const Level next_;
-  ProgramLevels levels_{.newest = next_};
+  ProgramLevels levels_{.newest = kNextLevel};
   WithLevels with_levels_{levels_};
   Env& env_;
   protocol::Metaservers metaservers_;
   enum class Phase { Founding, Mixed, Forward, Finished } phase_ = Phase::Founding;
-  bool waits_;
   bool is_stopped_ = false;
   std::set<const SimProcess*> once_new_;
   bool has_gone_back_ = false;

@@ -1,6 +1,9 @@
 // Random numbers that a seed decides.
 #pragma once
 
+#include <cstdint>
+#include <string_view>
+
 #include "env/random.h"
 
 namespace mendfs::sim {
@@ -25,5 +28,13 @@ class SimRandom : public Random {
  private:
   std::uint64_t state_;
 };
+
+/// Returns a generator that depends only on the seed and the name. What one part of a test draws from its own generator
+/// therefore moves no other part.
+inline SimRandom random_for(std::uint64_t seed, std::string_view name) {
+  std::uint64_t state = SimRandom(seed).next();
+  for (const char letter : name) state = SimRandom(state ^ static_cast<unsigned char>(letter)).next();
+  return SimRandom(state);
+}
 
 }  // namespace mendfs::sim
