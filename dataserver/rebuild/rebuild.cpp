@@ -149,9 +149,8 @@ Task<Result<void>> Rebuild::Impl::handle_heartbeat(protocol::HeartbeatRequest re
                   superblock.term_granted, request.confirmed_term);
     for (store::RangeState& range : superblock.ranges) {
       range.complete = false;
-      // A power cut may have taken its last writes from all other stores. They must not appear now. That takes another
-      // primary, which an older leader does not choose.
-      if (level_in_use() < 18) continue;
+      // A power cut may have taken this store's last writes from all other stores, so those writes must not appear now.
+      // The leader chooses another primary, which replaces them.
       range.returned = true;
       range.since = std::max(range.since, superblock.above_terms_of(range));
     }

@@ -394,7 +394,6 @@ protocol::ServedTask<ListRequest> Reader::list(ListRequest request) {
   const bool was_complete = node_.is_complete(request.range);
   const Version watermark = node_.store.watermark(request.range);
   const store::Position position = node_.store.position();
-  if (request.above.is_zero() && request.cuts_from == ListRequest::kAllCutsFromZero) request.cuts_from = 0;
   Task<Result<store::Listed>> listing =
       request.only_cuts
           ? node_.store.list_cuts(request.cursor)

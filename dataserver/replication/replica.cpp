@@ -186,12 +186,13 @@ ReplicaStatus Replica::status() const {
 
 Result<HelloReply> Replica::on_hello(const HelloRequest& request) {
   const store::Superblock& self = impl_->node.store.superblock();
-  if (request.known_level < level_in_use())
-    return Error{ErrorCode::Refused, "the filesystem has format version " + std::to_string(level_in_use()) +
-                                         ", which the caller does not know: install the newer version of mendfs"};
   if (!self.adopted || !impl_->node.joined())
     return Error{ErrorCode::Unavailable, "this dataserver belongs to no cluster yet"};
   if (request.cluster != self.cluster) return Error{ErrorCode::Refused, "this dataserver belongs to another cluster"};
+  // Only a dataserver of the caller's filesystem knows that filesystem's level.
+  if (request.known_level < level_in_use())
+    return Error{ErrorCode::Refused, "the filesystem has format version " + std::to_string(level_in_use()) +
+                                         ", which the caller does not know: install the newer version of mendfs"};
   if (request.ring != self.ring) return Error{ErrorCode::Refused, "this dataserver has another first stripe set"};
   if (request.to_slot != self.slot)
     return Error{ErrorCode::Refused,

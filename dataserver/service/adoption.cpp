@@ -18,7 +18,7 @@ Error refused(std::string message) { return {ErrorCode::Refused, std::move(messa
 
 /// Metadata that was restored may have a lower level for a moment.
 Result<void> check_level(std::uint32_t level) {
-  if (level < kPromisedLevel) return check_release("the metaserver", Release(), level_in_use());
+  if (level < kPromisedLevel) return refusal_of_earlier_metaserver();
   return check_release("this dataserver", own_release(), std::max<std::uint32_t>(level, level_in_use()));
 }
 
@@ -116,6 +116,14 @@ bool raise(T& present, T value) {
 }
 
 }  // namespace
+
+Error refusal_of_earlier_metaserver() {
+  // The sentence names no level of the filesystem, because this dataserver may be blank or belong to another one.
+  return refused(
+      fmt::format("the metaserver runs an earlier version, and this dataserver runs version {}, which needs format "
+                  "version {}: install the newer version of mendfs on all servers",
+                  own_release().version, oldest_level()));
+}
 
 protocol::NodeIdentity identity_of(const store::Superblock& superblock, const OwnLine& line) {
   protocol::NodeIdentity identity;

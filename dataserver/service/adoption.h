@@ -30,6 +30,9 @@ struct Reservation {
   Time until{};
 };
 
+/// Returns the Refused error for a metaserver that works below kPromisedLevel.
+Error refusal_of_earlier_metaserver();
+
 protocol::NodeIdentity identity_of(const store::Superblock& superblock, const OwnLine& line);
 
 /// What a metaserver that has forgotten it is told of the filesystem.

@@ -165,8 +165,6 @@ Result<protocol::FileRef> BlockMethods::file_of(InodeNumber inode, const ToldFil
   file.layout = *layout;
   if (told.start) file.layout.start = *told.start;
   MENDFS_TRY_VOID(check_layout(file.layout));
-  if (file.layout.stripe_blocks > 1 && level_in_use() < 18)
-    return Error{ErrorCode::NotSupported, "stripes work only after `mend upgrade finish`"};
   MENDFS_TRY(const store::FileCuts cuts, store_.cuts(inode));
   file.cuts = cuts.cuts;
   file.lists = superblock.lists.newest();

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <type_traits>
 #include <utility>
 
 #include "dataserver/rebuild/taken_lists.h"
@@ -69,7 +70,7 @@ std::optional<protocol::SlowDisk> slow_disk_of(const store::DiskTimes& times, co
 Control::Control(Parts parts, Settings settings)
     : parts_(std::move(parts)),
       settings_(std::move(settings)),
-      started_(parts_.env.loop.now()),
+      started_(settings_.no_leader_since.value_or(parts_.env.loop.now())),
       heartbeats_(parts_.env.loop),
       background_ended_(parts_.env.loop) {
   start_id_.high = parts_.env.random.next();
@@ -124,6 +125,11 @@ void Control::add_methods(rpc::MethodTable& table) {
 template <class Request>
 Task<std::string> Control::answer(std::string packed) {
   Result<Request> request = unpack<Request>(packed);
+  // A metaserver of an earlier release stops when node.lead or node.known_ring tells it the level. Only its recovery
+  // ignores the level, and would give up the group that has converted the filesystem.
+  if constexpr (std::is_same_v<Request, protocol::RefuseGroupRequest>) {
+    if (level_of_packed(packed) < kPromisedLevel) request = refusal_of_earlier_metaserver();
+  }
   if constexpr (requires { request->cluster; }) {
     // It may overtake the heartbeat that tells of its level.
     const Level level = level_of_packed(packed);
@@ -157,7 +163,6 @@ Task<Result<protocol::ReserveReply>> Control::handle(protocol::ReserveRequest re
 
 /// A save can take longer than the metaserver waits. It then hears why there is no answer, and the save goes on.
 Task<Result<protocol::HeartbeatReply>> Control::handle(protocol::HeartbeatRequest request) {
-  if (level_in_use() < 18) co_return co_await answer_heartbeat(std::move(request));
   const Time deadline = parts_.env.loop.now() + kBusyAfter;
   const Error busy{ErrorCode::Busy, disk_wait_sentence(settings_.place.directory)};
   while (is_in_background_) {

@@ -42,6 +42,8 @@ class Control {
     Address self;
     std::vector<Address> metaservers;  // to call first
     StorePlace place;
+    /// Is set if the process has listened since this time, before its store was open, and no leader has called.
+    std::optional<Time> no_leader_since;
   };
   Control(Parts parts, Settings settings);
 

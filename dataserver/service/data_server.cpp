@@ -125,6 +125,7 @@ class DataServer::Parts final : public ConnectionHandler, public GuestHandler {
   Task<void> stop_soon();
   Task<void> reopen();
   OwnLine own_line() const;
+  StorePlace own_place() const;
   Task<std::optional<HttpReply>> answer_unconverted(const HttpRequest* request, Rights rights);
   Task<void> ask_until_converted();
   void convert();
@@ -134,6 +135,7 @@ class DataServer::Parts final : public ConnectionHandler, public GuestHandler {
   std::pair<Promise<Error>, Future<Error>> failure;
   bool is_stopped = false;                    // by node.stop
   std::optional<OldDirectory> old_directory;  // until its conversion begins
+  std::optional<Time> no_leader_since;        // for the next open(): see Control::Settings
   Signal reopened;
   Scope scope;
   std::unique_ptr<Service> service;    // once the store is open
@@ -209,12 +211,15 @@ Task<std::optional<HttpReply>> DataServer::Parts::answer_unconverted(const HttpR
   Result<rpc::Call> call = rpc::parse_call(request->body);
   if (request->target != rpc::kTarget || !call.ok()) co_return reply;
   call->rights = rights;
-  if (std::optional<std::string> packed = old_directory->answer(*call)) {
+  if (const std::optional<rpc::Value> answer = old_directory->answer(*call, env.loop.now())) {
     reply = HttpReply();
-    reply.body = rpc::write_reply(rpc::Value(rpc::Bytes{std::move(*packed)}));
+    reply.body = rpc::write_reply(*answer);
     co_return reply;
   }
   if (!old_directory->is_converted_by(*call)) co_return reply;
+  // A dataserver that has only just begun to listen gives up no group. This one has listened all the time, and a call
+  // of a leader would have converted it.
+  if (call->method == protocol::RefuseGroupRequest::kMethod) no_leader_since = old_directory->waiting_since;
   const Future<Unit> opened = reopened.next();
   convert();
   (void)co_await opened;
@@ -269,11 +274,15 @@ Result<void> DataServer::Parts::listen() {
 
 Task<Result<void>> DataServer::Parts::start() {
   MENDFS_CO_TRY_VOID(listen());
-  // If the superblock cannot be read, open() explains why.
   Result<store::Superblock> superblock = store::load_superblock(env.disk);
-  if (!superblock.ok() || !OldDirectory::is_one(*superblock)) co_return co_await open();
+  // open() makes a new store, or explains what to do about a damaged one.
+  if (superblock.code() == ErrorCode::NotFound || superblock.code() == ErrorCode::Corruption) co_return co_await open();
+  // Any other error may pass, and open() would then convert an old directory too early.
+  if (!superblock.ok()) co_return superblock.error();
+  if (!OldDirectory::is_one(*superblock)) co_return co_await open();
   MENDFS_CO_TRY_VOID(check_store(*superblock, own_line(), options.directory));
-  old_directory = OldDirectory{.superblock = std::move(*superblock), .line = own_line(), .location = options.location};
+  old_directory = OldDirectory{
+      .superblock = std::move(*superblock), .line = own_line(), .place = own_place(), .waiting_since = env.loop.now()};
   env.log.warn("this dataserver does not serve yet: {}", kAwaitsConversion);
   scope.spawn(ask_until_converted());
   co_return Result<void>();
@@ -281,6 +290,10 @@ Task<Result<void>> DataServer::Parts::start() {
 
 OwnLine DataServer::Parts::own_line() const {
   return {options.joins ? protocol::kAnySlot : options.index, static_cast<std::uint32_t>(options.addresses.size())};
+}
+
+StorePlace DataServer::Parts::own_place() const {
+  return {options.location, options.full_directory, options.allows_unmounted, options.unit};
 }
 
 Task<Result<void>> DataServer::Parts::open() {
@@ -294,7 +307,8 @@ Task<Result<void>> DataServer::Parts::open() {
   settings.line = own_line();
   settings.self = options.addresses.at(options.index);
   settings.metaservers = options.metaservers;
-  settings.place = {options.location, options.full_directory, options.allows_unmounted, options.unit};
+  settings.place = own_place();
+  settings.no_leader_since = std::exchange(no_leader_since, std::nullopt);
   MENDFS_CO_TRY_VOID(check_store(store->superblock(), settings.line, options.directory));
 
   std::function<void(Error)> fail = [promise = failure.first](Error error) { promise.set(std::move(error)); };

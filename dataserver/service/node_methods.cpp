@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -25,7 +26,36 @@ answers::RebuildProgress describe(const protocol::RangeProgress& progress) {
   return range;
 }
 
+/// Returns nothing for a dataserver that joins and has not been given a number yet.
+std::optional<Slot> index_of(const store::Superblock& superblock, const OwnLine& line) {
+  const Slot index = identity_of(superblock, line).index;
+  return index == protocol::kAnySlot ? std::nullopt : std::optional(index);
+}
+
 }  // namespace
+
+answers::DataserverIdentity describe_identity(const store::Superblock& superblock, const OwnLine& line,
+                                              const StorePlace& place) {
+  answers::DataserverIdentity members;
+  members.program = "dataserver";
+  members.protocol_version = std::uint32_t{level_in_use()};
+  members.version = own_release().version;
+  members.index = index_of(superblock, line);
+  members.slot_count = line.slot_count;
+  members.generation = to_string(superblock.generation);
+  members.adopted = superblock.adopted;
+  if (!place.directory.empty()) members.directory = as_one_line(place.directory);
+  if (!place.unit.empty()) members.unit = place.unit;
+  if (!superblock.adopted) return members;
+  answers::Membership& membership = members.membership.emplace();
+  membership.cluster = to_string(superblock.cluster);
+  membership.ring = superblock.ring;
+  membership.slot = superblock.slot;
+  membership.metaserver = superblock.metaserver.substr(0, superblock.metaserver.find(','));
+  membership.metaservers = superblock.metaserver;
+  membership.addresses = superblock.addresses;
+  return members;
+}
 
 NodeMethods::NodeMethods(Env& env, store::BlockStore& store, replication::Replica& replica, rebuild::Rebuild& rebuild,
                          const Control& control)
@@ -50,33 +80,8 @@ void NodeMethods::add_methods(rpc::MethodTable& table) {
 
 Task<Result<rpc::Value>> NodeMethods::identity() const { co_return rpc::to_value(identity_struct()); }
 
-std::optional<Slot> NodeMethods::index() const {
-  const Slot index = identity_of(store_.superblock(), control_.line()).index;
-  return index == protocol::kAnySlot ? std::nullopt : std::optional(index);
-}
-
 answers::DataserverIdentity NodeMethods::identity_struct() const {
-  const store::Superblock& superblock = store_.superblock();
-  answers::DataserverIdentity members;
-  members.program = "dataserver";
-  members.protocol_version = std::uint32_t{level_in_use()};
-  members.version = own_release().version;
-  members.index = index();
-  members.slot_count = control_.line().slot_count;
-  members.generation = to_string(superblock.generation);
-  members.adopted = superblock.adopted;
-  const StorePlace& place = control_.place();
-  if (!place.directory.empty()) members.directory = as_one_line(place.directory);
-  if (!place.unit.empty()) members.unit = place.unit;
-  if (!superblock.adopted) return members;
-  answers::Membership& membership = members.membership.emplace();
-  membership.cluster = to_string(superblock.cluster);
-  membership.ring = superblock.ring;
-  membership.slot = superblock.slot;
-  membership.metaserver = superblock.metaserver.substr(0, superblock.metaserver.find(','));
-  membership.metaservers = superblock.metaserver;
-  membership.addresses = superblock.addresses;
-  return members;
+  return describe_identity(store_.superblock(), control_.line(), control_.place());
 }
 
 Task<Result<rpc::Value>> NodeMethods::status() const {
@@ -137,7 +142,7 @@ const char* NodeMethods::state() const {
 }
 
 std::string NodeMethods::health() const {
-  const std::optional<Slot> number = index();
+  const std::optional<Slot> number = index_of(store_.superblock(), control_.line());
   return fmt::format("{{\"program\": \"dataserver\", \"index\": {}, \"state\": \"{}\", \"takes_writes\": {}}}\n",
                      number ? std::to_string(*number) : "null", state(), replica_.status().takes_writes);
 }

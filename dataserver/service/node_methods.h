@@ -1,7 +1,6 @@
 // What a dataserver says about itself: node.identity, node.status, rebuild.status and /health. Loop thread only.
 #pragma once
 
-#include <optional>
 #include <string>
 
 #include "answers/dataserver_status.h"
@@ -13,6 +12,10 @@
 #include "rpc/method_table.h"
 
 namespace mendfs::dataserver {
+
+/// Returns the answer to node.identity.
+answers::DataserverIdentity describe_identity(const store::Superblock& superblock, const OwnLine& line,
+                                              const StorePlace& place);
 
 class NodeMethods {
  public:
@@ -30,8 +33,6 @@ class NodeMethods {
   Task<Result<rpc::Value>> status() const;
   Task<Result<rpc::Value>> rebuild_status() const;
   answers::DataserverIdentity identity_struct() const;
-  /// Nothing: of one that joins and has not been given a number yet.
-  std::optional<Slot> index() const;
   std::vector<answers::RebuildProgress> ranges_array() const;
   /// "waiting", "rebuilding", "serving" or "left".
   const char* state() const;

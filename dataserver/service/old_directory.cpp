@@ -3,6 +3,8 @@
 #include <utility>
 
 #include "answers/group.h"
+#include "dataserver/service/node_methods.h"
+#include "dataserver/service/obedience.h"
 #include "protocol/common/timing.h"
 #include "protocol/control/control_call.h"
 #include "protocol/control/conversion.h"
@@ -34,17 +36,17 @@ bool is_call_of_cluster(const rpc::Call& call, const ClusterId& cluster) {
 }
 
 template <class Reply>
-std::string reply_to_cluster(const ClusterId& asking, const ClusterId& own, Reply reply) {
-  if (asking == own) return protocol::pack_control_reply(Result<Reply>(std::move(reply)));
-  return protocol::pack_control_reply(
-      Result<Reply>(Error{ErrorCode::Refused, "this dataserver belongs to another cluster"}));
+rpc::Value reply_to_cluster(const ClusterId& asking, const ClusterId& own, Reply reply) {
+  Result<Reply> result(std::move(reply));
+  if (asking != own) result = Error{ErrorCode::Refused, "this dataserver belongs to another cluster"};
+  return rpc::Value(rpc::Bytes{protocol::pack_control_reply(result)});
 }
 
 protocol::DataserverConversionReply conversion_reply_of(const OldDirectory& directory) {
   const store::Superblock& superblock = directory.superblock;
   protocol::DataserverConversionReply reply;
   reply.state.identity = identity_of(superblock, directory.line);
-  reply.state.location = directory.location;
+  reply.state.location = directory.place.location;
   for (const store::RangeState& state : superblock.ranges) {
     const HolderList* const list = superblock.lists.find(state.range);
     if (list == nullptr || !list->has(superblock.slot)) continue;
@@ -59,12 +61,19 @@ protocol::DataserverConversionReply conversion_reply_of(const OldDirectory& dire
 
 }  // namespace
 
-std::optional<std::string> OldDirectory::answer(const rpc::Call& call) const {
+std::optional<rpc::Value> OldDirectory::answer(const rpc::Call& call, Time now) const {
+  // `mend` needs this answer before it can ask for a restore from the dataservers.
+  if (call.method == "node.identity" && allows(call.rights, Rights::Status)) {
+    answers::DataserverIdentity identity = describe_identity(superblock, line, place);
+    identity.protocol_version = superblock.level;
+    return rpc::to_value(identity);
+  }
   if (const auto request = new_request_in<protocol::DataserverConversionRequest>(call))
     return reply_to_cluster(request->cluster, superblock.cluster, conversion_reply_of(*this));
   const auto request = new_request_in<protocol::KnownRingRequest>(call);
   if (!request) return std::nullopt;
   protocol::KnownRingReply known = known_ring(superblock);
+  known.hears_leader = LeaderCalls{.started = waiting_since}.may_be_alive(now);
   known.stores = superblock.stores;
   return reply_to_cluster(request->cluster, superblock.cluster, std::move(known));
 }

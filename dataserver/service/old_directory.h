@@ -4,11 +4,10 @@
 #pragma once
 
 #include <optional>
-#include <string>
 #include <vector>
 
-#include "block/location.h"
 #include "dataserver/service/adoption.h"
+#include "dataserver/service/missing_disk.h"
 #include "dataserver/store/format/superblock.h"
 #include "env/env.h"
 #include "env/task.h"
@@ -27,15 +26,16 @@ struct OldDirectory {
     return superblock.adopted && superblock.level < kPromisedLevel;
   }
 
-  /// Returns the packed reply if the call is a question that the superblock alone can answer.
-  std::optional<std::string> answer(const rpc::Call& call) const;
+  /// Returns the reply if the call is a question that the superblock alone can answer.
+  std::optional<rpc::Value> answer(const rpc::Call& call, Time now) const;
   /// Returns true if only a metaserver makes this call that has passed the commit point, or that an administrator has
   /// told to restore or recover the metadata.
   bool is_converted_by(const rpc::Call& call) const;
 
   store::Superblock superblock;
   OwnLine line;
-  Location location;
+  StorePlace place;
+  Time waiting_since;
 };
 
 /// Asks each of these metaservers once. A dataserver that has moved or has left the filesystem is not called by the

@@ -42,7 +42,7 @@ Task<std::string> RescueMethods::answer(std::string packed) {
 
 Result<void> RescueMethods::check_caller(const Uuid& start) const {
   const store::Superblock& superblock = store_.superblock();
-  if (superblock.leader.start.is_zero() || has_left(superblock) || level_in_use() < protocol::kRescueSince)
+  if (superblock.leader.start.is_zero() || has_left(superblock))
     return Error{ErrorCode::Unavailable, "it takes no metadata backup now"};
   return check_leader(superblock, start);
 }

@@ -101,7 +101,7 @@ bool Housekeeper::has_become_idle() {
 /// Each handshake lists the last write of its range, and only a closed segment has a table of contents for that.
 Task<Result<void>> Housekeeper::shorten_tail() {
   const std::uint64_t tail_max = parts_.options.segment_size / kTailsPerSegment;
-  const bool is_open_large = level_in_use() >= 18 && offset_of(parts_.log.end()) >= tail_max;
+  const bool is_open_large = offset_of(parts_.log.end()) >= tail_max;
   if (!is_open_large && bytes_to_replay(parts_) < tail_max) co_return Result<void>{};
   // The last of a disk is needed to free some of it.
   if (!parts_.check_not_lent() || !parts_.has_room(0, SpaceUse::Normal)) co_return Result<void>{};

@@ -88,9 +88,7 @@ Task<Result<void>> IndexFlusher::flush_once() {
 }
 
 /// The first inventory would vouch for whatever is there. So it waits until the store has fetched what it may lack.
-bool IndexFlusher::may_take_inventory() const {
-  return level_in_use() >= 18 && (parts_.has_inventory || !parts_.may_lack_segments());
-}
+bool IndexFlusher::may_take_inventory() const { return parts_.has_inventory || !parts_.may_lack_segments(); }
 
 Task<Result<void>> IndexFlusher::take_inventory(std::set<SegmentNumber> going) {
   if (!may_take_inventory()) co_return Result<void>{};

@@ -706,7 +706,7 @@ Task<Result<void>> StoreRecovery::replay_durable() {
     if (!is_index_large && count < page_size(kSegmentsPerStep) && walked < parts_.options.replay_size_max) continue;
     // A gap at the end of this segment may grow by what the next one says.
     const bool has_gap = !gaps_.empty() && segment_of(gaps_.back().position) == number;
-    const bool is_step = level_in_use() >= 18 && left >= page_size(kNewestSegments) && !has_gap;
+    const bool is_step = left >= page_size(kNewestSegments) && !has_gap;
     if (is_step) {
       MENDFS_CO_TRY_VOID(co_await note_progress());
       count = 0;

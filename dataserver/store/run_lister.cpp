@@ -4,7 +4,6 @@
 
 #include "base/page_size.h"
 #include "base/rare.h"
-#include "base/release.h"
 #include "block/hole_size.h"
 #include "block/placement.h"
 #include "dataserver/store/format/index_keys.h"
@@ -65,7 +64,7 @@ bool is_unwanted(const FoundRecord& record, const auto& request) {
 RunHeader indexed_header(const StoreParts& parts, const ClassKey& key, const StoredRun& run, RunKind kind) {
   RunHeader header;
   header.kind = kind;
-  if (kind == RunKind::Data || (kind == RunKind::Lost && level_in_use() >= 18)) header.last_size = run.own_last_size();
+  if (kind == RunKind::Data || kind == RunKind::Lost) header.last_size = run.own_last_size();
   header.inode = key.inode;
   header.layout = layout_of(parts.superblock, key, run);
   header.blocks = blocks_of(key, run);

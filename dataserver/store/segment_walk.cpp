@@ -16,7 +16,7 @@ Task<Result<std::optional<ContentsReader>>> read_contents(StoreParts& parts, std
                                                           SegmentNumber number) {
   std::optional<ContentsReader> contents;
   MENDFS_CO_TRY(const std::uint64_t file_size, file->size());
-  if (level_in_use() < 18 || file_size < kTrailerSize) co_return contents;
+  if (file_size < kTrailerSize) co_return contents;
   const std::uint64_t first_size = std::min(file_size, kContentsReadSize);
   Extent last{file, file_size - first_size, first_size, Reading::Passing};
   MENDFS_CO_TRY(Buffer tail, co_await read_segment(parts, std::move(last)));

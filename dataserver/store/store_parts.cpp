@@ -155,7 +155,7 @@ Result<void> StoreParts::write(RecordBatch& batch, SpaceUse use) {
   MENDFS_TRY(const Position base, prepare(size, sizes.segment_for(segments.live_bytes())));
   // The watermarks are many times as large as a deletion. Repeating them would use up the spare file of a full disk.
   // Each segment gets them once, as compaction may remove all others.
-  const bool may_shorten = sync_point.size() > 0 && level_in_use() >= 18 && space.free_bytes() < space.left_by_copies();
+  const bool may_shorten = sync_point.size() > 0 && space.free_bytes() < space.left_by_copies();
   if (may_shorten && segment_of(base) == recorded_in_ && watermarks == recorded_watermarks_) {
     sync_point = RecordBatch();
     sync_point.add(RecordType::Sync, pack(SyncMeta{log.durable(), {}}));

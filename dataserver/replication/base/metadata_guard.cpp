@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "base/rare.h"
-#include "base/release.h"
 #include "protocol/common/timing.h"
 
 namespace mendfs::replication {
@@ -21,8 +20,7 @@ void MetadataGuard::look() {
   const Time now = env_.loop.now();
   // A write is ahead of the heartbeats that tell of its file and of its size. So the saves go on for a while after it.
   if (std::exchange(log_end_, store_.position()) != store_.position()) busy_until_ = now + timing::kToldSaveEvery;
-  // Below level 18 the leader does not say which changes are needed.
-  const bool is_needed = level_in_use() < 18 || saved_.metadata_index < needed_index_;
+  const bool is_needed = saved_.metadata_index < needed_index_;
   // A restore asks all dataservers for the lists, also for those of the others.
   if (now < busy_until_ || is_needed || told().lists != saved_.lists) wanted_ = told();
   if (now < next_save_ || writing_.is_locked()) return;

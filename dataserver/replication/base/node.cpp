@@ -120,8 +120,7 @@ std::uint64_t Node::lost_below(Range range) const {
 
 bool Node::needs_a_source(Range range) const {
   const store::RangeState* state = std::as_const(store.superblock()).range_state(range);
-  // An older leader would declare the loss unasked, and files would show older bytes.
-  return state == nullptr || !state->complete || (state->returned && level_in_use() >= 18);
+  return state == nullptr || !state->complete || state->returned;
 }
 
 bool Node::has_no_source(Range range) const {

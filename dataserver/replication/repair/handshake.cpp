@@ -6,7 +6,6 @@
 
 #include "base/page_size.h"
 #include "base/rare.h"
-#include "base/release.h"
 #include "dataserver/replication/repair/range_pull.h"
 #include "env/future.h"
 #include "protocol/common/timing.h"
@@ -68,7 +67,7 @@ Task<Result<void>> Handshake::shake(std::uint64_t term) {
   const protocol::HandshakeReply reply = answer->reply;
   // A server that is behind catches up with everybody by itself; what it then has is what there is.
   // One that has returned must not spread its last writes. It waits until another one is the primary.
-  while (node_.completeness(range_) == Completeness::Behind || (node_.has_returned(range_) && level_in_use() >= 18)) {
+  while (node_.completeness(range_) == Completeness::Behind || node_.has_returned(range_)) {
     Future<Unit> change = node_.changed.next();
     (void)co_await change;
   }

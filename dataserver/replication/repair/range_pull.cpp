@@ -5,7 +5,6 @@
 
 #include "base/page_size.h"
 #include "base/rare.h"
-#include "base/release.h"
 #include "block/placement.h"
 #include "dataserver/replication/base/damage_log.h"
 #include "dataserver/replication/base/incoming.h"
@@ -40,10 +39,9 @@ void add_block(std::vector<BlockRun>& runs, BlockIndex block, Striping step) {
     runs.push_back({block, step, 1});
 }
 
-/// The lost run for some blocks of `whole`. From level 18 on it says how long the last one was, since the size of a
-/// file may be found from that.
+/// Returns the lost run for some blocks of `whole`. The run keeps the size of its last block, because the size of a
+/// file may be recovered from that.
 RunHeader lost_part(RunHeader whole, const BlockRun& blocks) {
-  if (level_in_use() < 18) whole.last_size = 0;
   if (whole.last_size != 0 && blocks.last() != whole.blocks.last()) whole.last_size = whole.layout.block_size;
   whole.kind = RunKind::Lost;
   whole.blocks = blocks;

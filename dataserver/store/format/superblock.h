@@ -151,8 +151,8 @@ struct Superblock {
   }
 };
 
-/// NotFound when there is none; Corruption when both files are damaged; Refused when this program does not work at
-/// its level.
+/// NotFound when there is none; Corruption when both files are damaged; Refused when this program neither works at its
+/// level nor converts a store of that level.
 Result<Superblock> load_superblock(Disk& disk);
 /// Durable when it ends. One at a time (BlockStore::save_superblock sees to that).
 Task<Result<void>> write_superblock(Disk& disk, Superblock superblock);

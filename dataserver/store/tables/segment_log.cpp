@@ -60,7 +60,7 @@ Result<Position> SegmentLog::prepare(std::uint64_t size, std::uint64_t segment_s
 Result<void> SegmentLog::close_current(std::uint64_t room) {
   std::uint64_t file_size = offset_of(end_);
   const std::optional<std::string> contents = contents_.encode(generation_, end_);
-  if (contents && contents->size() <= room && level_in_use() >= 18) {
+  if (contents && contents->size() <= room) {
     const std::array<ByteView, 1> pieces{bytes_of(*contents)};
     const Result<void> written = write_at_end(pieces);
     if (!written && (written.code() != ErrorCode::NoSpace || has_left_over_)) return written;
