@@ -312,9 +312,8 @@ TEST_CASE("a server killed without a reboot serves at once, with all others gone
 }
 
 TEST_CASE("an old copy of a store is complete for nothing, and is brought up to date", "[rebuild]") {
-  // From format version 18 on, the store also waits until the leader has chosen another primary, and a Ring has no
-  // leader.
-  Ring ring(3, 1, kCopyCountDefault, 17);
+  const TwoCopies two_copies;
+  Ring ring;
   attach_rebuild(ring);
   REQUIRE(ring.become_ready());
   write_files(ring, 1, 6);
@@ -322,7 +321,18 @@ TEST_CASE("an old copy of a store is complete for nothing, and is brought up to 
   request.confirmed_term = 1000;
   REQUIRE(sim::run(ring.world, rebuild_of(ring, 1).handle_heartbeat(std::move(request))).ok());
   CHECK(ring.read(1, 10, 0)->state == BlockState::Unknown);
+  // The store stays incomplete where it is the primary, because only another primary can replace its last writes.
+  ring.world.run_for(2s);
+  CHECK_FALSE(ring.server(1).replica->node().is_complete(Range{1}));
+
+  // The leader chooses another primary and grants the store a new term. In a Ring, a new term takes a restart.
+  ring.kill(1);
+  REQUIRE(ring.world.run_until([&] { return !ring.channel(1).is_up(); }));
+  ring.change(Range{1}, {2, 1}, kCopyCountDefault);
+  ring.tell_all();
+  ring.start(1);
   REQUIRE(ring.until_complete(1));
+  REQUIRE(ring.world.run_until([&] { return ring.channel(1).is_up(); }));
   check_files(ring, 1, 1, 6);
 }
 

@@ -9,6 +9,26 @@
 
 namespace mendfs::test {
 
+TEST_CASE("a mount or dataserver of an earlier release is refused with a true sentence", "[replica]") {
+  Ring ring;
+  REQUIRE(ring.become_ready());
+  HelloRequest hello;
+  hello.role = GENERATE(Role::Client, Role::Dataserver);
+  hello.cluster = kCluster;
+  hello.ring = 1;
+  REQUIRE(ring.server(0).replica->on_hello(hello).ok());
+  hello.known_level = kPromisedLevel - 1;
+  const Result<HelloReply> refused = ring.server(0).replica->on_hello(hello);
+  REQUIRE(refused.code() == ErrorCode::Refused);
+  CHECK_THAT(refused.error().message, Catch::Contains("install the newer version of mendfs"));
+
+  // The dataserver knows nothing about the level of another filesystem.
+  ++hello.cluster.low;
+  const Result<HelloReply> foreign = ring.server(0).replica->on_hello(hello);
+  REQUIRE(foreign.code() == ErrorCode::Refused);
+  CHECK_THAT(foreign.error().message, Catch::Contains("another cluster"));
+}
+
 TEST_CASE("a write is on both copies when it is answered", "[replica]") {
   const TwoCopies two_copies;
   Ring ring;

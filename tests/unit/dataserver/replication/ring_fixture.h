@@ -139,11 +139,9 @@ struct BlockRead {
 
 class Ring {
  public:
-  explicit Ring(std::uint32_t slot_count = 3, std::uint64_t seed = 1, std::optional<std::uint32_t> copy_count = {},
-                Level level = kLevel)
-      : settings(slot_count, level),
+  explicit Ring(std::uint32_t slot_count = 3, std::uint64_t seed = 1, std::optional<std::uint32_t> copy_count = {})
+      : settings(slot_count),
         world(seed),
-        level_(level),
         slot_count_(slot_count),
         copy_count_(copy_count.value_or(settings.copy_count)) {
     std::vector<Slot> servers;
@@ -152,7 +150,7 @@ class Ring {
     for (HolderList& list : first_lists(1, servers, copy_count_, write_min)) lists.update(std::move(list));
     programs_.resize(slot_count);
     client_ = &world.process("client");
-    client_->loop().levels().in_use = level;
+    client_->loop().levels().in_use = kLevel;
     for (Slot slot = 0; slot < slot_count; ++slot) {
       start(slot);
       channels_.push_back(std::make_unique<Channel>(client_->loop(), client_->env().network, address_of(slot),
@@ -180,7 +178,7 @@ class Ring {
     options.complete_at_birth = complete_at_birth;
     options.attach = attach;
     process(slot).start([&](Env& env) {
-      use_level(level_);
+      use_level(kLevel);
       programs_[slot] = std::make_shared<DataProgram>(env, options);
       return programs_[slot];
     });
@@ -326,8 +324,7 @@ class Ring {
     return hello;
   }
 
-  Level level_;
-  const AtLevel at_level_{level_};  // for calls that begin outside the loop of a process
+  const AtLevel at_level_{kLevel};  // for calls that begin outside the loop of a process
   std::uint32_t slot_count_;
   std::uint32_t copy_count_;
   std::uint64_t terms_ = 0;

@@ -84,11 +84,24 @@ TEST_CASE("an adopted store refuses every other identity", "[adoption]") {
   SECTION("cluster") { other.cluster.low++; }
   SECTION("ring") { other.ring++; }
   SECTION("slot") { other.slot = 2; }
-  SECTION("a level from before the promise") { other.level = kFirstLevel; }
   SECTION("a newer level") { other.level = kLevel + 1; }
   const Result<void> checked = check(superblock, other);
   REQUIRE(checked.code() == ErrorCode::Refused);
   CHECK(checked.error().message.size() > 20);
+}
+
+TEST_CASE("a metaserver of an earlier release is refused, with what to do", "[adoption]") {
+  const std::uint32_t level = GENERATE(16U, 17U, 18U);
+  protocol::HeartbeatRequest old_heartbeat = heartbeat();
+  old_heartbeat.level = level;
+  const protocol::ReserveRequest old_reserve{.level = level, .cluster = kCluster};
+  const store::Superblock blank;
+  for (const Result<void>& checked : {check(adopted(), old_heartbeat), check(blank, old_heartbeat),
+                                      check_reserve(blank, std::nullopt, old_reserve, kNow)}) {
+    REQUIRE(checked.code() == ErrorCode::Refused);
+    CHECK_THAT(checked.error().message, Catch::Contains("the metaserver runs an earlier version"));
+    CHECK_THAT(checked.error().message, Catch::Contains("install the newer version of mendfs on all servers"));
+  }
 }
 
 TEST_CASE("a filesystem may have more dataservers than the command line names", "[adoption]") {

@@ -172,7 +172,6 @@ TEST_CASE_METHOD(TwoServers, "a scrub says why it has not checked all", "[datase
   SECTION("nothing is lacking") { CHECK(unchecked().empty()); }
   SECTION("the other replica is silent") {
     protocol::HeartbeatRequest request = heartbeat(1);
-    request.level = kLevel;
     request.heard_start = beat(request).value().start_id;
     REQUIRE(beat(request).ok());
     process(0).loop().set_paused(true);

@@ -389,7 +389,7 @@ TEST_CASE("watermarks are durable with the next sync", "[store]") {
 
 TEST_CASE("a full disk with many ranges takes deletions one by one, and keeps its watermarks", "[store]") {
   constexpr std::uint32_t kRanges = 100;
-  StoreFixture fixture(1, 18);
+  StoreFixture fixture;
   fixture.store.reset();
   fixture.options.segment_size = 128U << 10;
   fixture.options.reserve_size = 256U << 10;
@@ -420,7 +420,7 @@ TEST_CASE("a full disk with many ranges takes deletions one by one, and keeps it
 }
 
 TEST_CASE("a full disk takes the deletion of a snapshot after any number of starts", "[store]") {
-  StoreFixture fixture(1, 18);
+  StoreFixture fixture;
   fixture.store.reset();
   fixture.options.reserve_size = 256U << 10;
   sim::SimDisk& disk = fixture.process.disk();

@@ -3,6 +3,7 @@
 #include <array>
 #include <set>
 
+#include "tests/unit/dataserver/store/old_store.h"
 #include "tests/unit/dataserver/store/store_fixture.h"
 
 namespace mendfs::store::test {
@@ -188,8 +189,8 @@ TEST_CASE("a damaged segment is freed once nothing in it counts any more", "[sto
 }
 
 TEST_CASE("a damaged list of deletions is not thrown away with the dead records around it", "[store]") {
-  const Level level = GENERATE(Level{17}, kLevel);
-  StoreFixture fixture(1, level);
+  const bool is_of_level_17 = GENERATE(true, false);
+  StoreFixture fixture;
   const Result<Position> end = fixture.store->add_cuts({8, CutList(), true});
   REQUIRE(end);
   const std::string segment = fixture.segments().front();
@@ -206,9 +207,10 @@ TEST_CASE("a damaged list of deletions is not thrown away with the dead records 
   // Without the index this store cannot know of it, but it knows that something is missing, and asks its neighbours.
   // From format version 18 on, the segment's table of contents repeats the record.
   fixture.stop(false);
+  if (is_of_level_17) rewind_to_level_17(fixture.world, fixture.process.disk());
   fixture.process.kv().corrupt("index", ErrorCode::Corruption);
   fixture.open();
-  CHECK((level < 18 ? fixture.store->recovery().records_lost : fixture.store->cuts(8)->deleted));
+  CHECK((is_of_level_17 ? fixture.store->recovery().records_lost : fixture.store->cuts(8)->deleted));
 }
 
 TEST_CASE("compaction moves data as damaged only if a later read of it fails too", "[store]") {

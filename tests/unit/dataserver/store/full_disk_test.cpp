@@ -306,22 +306,24 @@ TEST_CASE("records of cuts are moved within the room that is held for their segm
 }
 
 TEST_CASE("the spare file is not lent for a segment whose cuts are larger than they count", "[store]") {
-  const Level written_at = GENERATE(Level{17}, Level{18});
-  StoreFixture fixture(1, written_at);
+  const Level written_at = GENERATE(Level{kFirstNamedLevel}, Level{kLevel});
+  std::optional<OriginalLayout> original_layout;
+  if (written_at == kFirstNamedLevel) original_layout.emplace();  // a record of that level has no stripes
+  StoreFixture fixture;
   fixture.store.reset();
   fixture.options.reserve_size = GENERATE(range(22U, 56U)) * fixture.options.segment_size / 8;
   CAPTURE(int{written_at}, fixture.options.reserve_size);
   fixture.open();
   sim::SimDisk& disk = fixture.process.disk();
   protocol::CutRecord record{.inode = 100, .cuts = {}};
-  if (written_at >= 18) record.truncate = protocol::Truncate{1, 1, 1};
+  if (written_at == kLevel) record.truncate = protocol::Truncate{1, 1, 1};
   record.cuts.add({1, 1});
   for (std::uint64_t i = 0; fixture.segments().size() < 4; ++i) {
+    const AtLevel packed_at(written_at);
     fixture.append({.inode = 8, .first = 3 * i, .count = 1, .version = {1, i + 1}});
     // With more of them a segment is too live to be emptied.
     for (int cuts = 0; cuts < 50; ++cuts, ++record.inode) REQUIRE(fixture.store->add_cuts(record));
   }
-  use_level(18);
   fixture.flush();
   fixture.world.run_for(2s);
   disk.set_capacity(disk.capacity() - disk.space()->free_bytes);
@@ -387,7 +389,7 @@ TEST_CASE("a store starts although the index that it builds anew finds no space"
 
 TEST_CASE("the watermarks of a full disk outlive compaction and the loss of the index", "[store]") {
   const SmallBlocks small_blocks;
-  StoreFixture fixture(1, 18);
+  StoreFixture fixture;
   sim::SimDisk& disk = fixture.process.disk();
   fixture.store->superblock().ranges.push_back({Range{0}, true, 0});
   REQUIRE(sim::run(fixture.world, fixture.store->save_superblock()));

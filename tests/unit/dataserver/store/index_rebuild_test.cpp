@@ -7,6 +7,7 @@
 #include "block/placement.h"
 #include "dataserver/store/format/segment_contents.h"
 #include "tests/unit/dataserver/store/numbered_blocks.h"
+#include "tests/unit/dataserver/store/old_store.h"
 
 namespace mendfs::store::test::recovery_test {
 namespace {
@@ -19,7 +20,7 @@ RunSpec large_spec_of(std::uint64_t number) {
 
 /// Segments of 14 runs, which is few enough for a table of contents.
 struct LargeRuns : StoreFixture {
-  explicit LargeRuns(std::size_t segment_count, Level level = 18, std::uint64_t seed = 1) : StoreFixture(seed, level) {
+  explicit LargeRuns(std::size_t segment_count, std::uint64_t seed = 1) : StoreFixture(seed) {
     fill(*this, 0);
     while (segments().size() < segment_count) append_next();
     flush();
@@ -63,7 +64,7 @@ struct LargeRuns : StoreFixture {
 /// Has written 12 MiB in small runs to one segment, steadily, since its index was flushed.
 struct LongTail : StoreFixture {
   static constexpr std::uint64_t kRuns = 3000;
-  LongTail() : StoreFixture(1, 18) {
+  LongTail() {
     store.reset();
     process.disk().set_capacity(std::uint64_t{1} << 40);
     options.segment_size = StoreOptions().segment_size;
@@ -150,18 +151,23 @@ TEST_CASE("an index is built with one small read of each closed segment", "[stor
 }
 
 TEST_CASE("a segment without an intact table of contents is read once", "[store]") {
-  const Level level = GENERATE(Level{17}, Level{18});
-  LargeRuns fixture(6, level);
+  const bool is_of_level_17 = GENERATE(true, false);
+  LargeRuns fixture(6);
   const std::string name = fixture.segments()[2];
-  REQUIRE((fixture.contents_size(name) > 0) == (level == 18));
+  REQUIRE(fixture.contents_size(name) > 0);
   const std::uint64_t size = fixture.process.disk().content(name)->size();
   fixture.stop(false);
-  if (level == 18) REQUIRE(fixture.process.disk().flip_bit(name, size - GENERATE(1U, 7U, 12U, 40U), 2));
+  if (is_of_level_17) {
+    rewind_to_level_17(fixture.world, fixture.process.disk());
+    REQUIRE(fixture.contents_size(name) == 0);
+  } else {
+    REQUIRE(fixture.process.disk().flip_bit(name, size - GENERATE(1U, 7U, 12U, 40U), 2));
+  }
   delete_index(fixture);
   fixture.count_reads();
   fixture.open();
   // One read is of the table of contents, one finds the end, and one is the walk.
-  CHECK(fixture.reads[name] == (level == 18 ? 3 : 2));
+  CHECK(fixture.reads[name] == 3);
   CHECK(complete(fixture));
   CHECK(fixture.count_in(BlockState::Data) == fixture.count);
 }
@@ -289,7 +295,7 @@ TEST_CASE("an interrupted start goes on building the index, and forgets no loss"
   bool has_opened = false;
   for (int events = 1; !has_opened; events += 7) {
     CAPTURE(loss, is_deleted, events);
-    LargeRuns fixture(12, 18, static_cast<std::uint64_t>(events));
+    LargeRuns fixture(12, static_cast<std::uint64_t>(events));
     const std::uint64_t run_bytes = fixture.store->space()->run_bytes;
     fixture.store->superblock().index_damaged = !is_deleted;
     REQUIRE(sim::run(fixture.world, fixture.store->save_superblock()));
@@ -321,12 +327,12 @@ TEST_CASE("an interrupted start goes on building the index, and forgets no loss"
 }
 
 TEST_CASE("an index that a start has left half built names no segment that is lost afterwards", "[store]") {
-  const Level level = GENERATE(Level{17}, Level{18});
+  const bool is_of_level_17 = GENERATE(true, false);
   const StepsOfThreeSegments steps;
   bool has_opened = false;
   for (int events = 1; !has_opened; events += 5) {
-    CAPTURE(int{level}, events);
-    LargeRuns fixture(5, level);
+    CAPTURE(is_of_level_17, events);
+    LargeRuns fixture(5);
     // A cut goes into the index at once, so that is flushed in the newest segments, where no progress is saved.
     protocol::CutRecord cut{.inode = 1000, .cuts = {}};
     cut.cuts.add({1, 1});
@@ -338,6 +344,7 @@ TEST_CASE("an index that a start has left half built names no segment that is lo
     REQUIRE(sim::run(fixture.world, fixture.store->save_superblock()));
     fixture.options.index_flush_size = 1;
     fixture.stop(false);
+    if (is_of_level_17) rewind_to_level_17(fixture.world, fixture.process.disk());
     delete_index(fixture);
     int left = events;
     has_opened = fixture.open_until([&] { return left-- <= 0; });

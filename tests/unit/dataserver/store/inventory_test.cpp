@@ -1,6 +1,7 @@
 #include "dataserver/store/format/inventory.h"
 
 #include "tests/unit/dataserver/store/numbered_blocks.h"
+#include "tests/unit/dataserver/store/old_store.h"
 
 namespace mendfs::store::test::recovery_test {
 namespace {
@@ -34,14 +35,15 @@ bool vouches_for_old_blocks(StoreFixture& fixture) {
 }  // namespace
 
 TEST_CASE("a segment that is lost with the index is noticed", "[store]") {
-  const Level level = GENERATE(Level{17}, Level{18});
+  const bool is_of_level_17 = GENERATE(true, false);
   const bool is_cut_short = GENERATE(false, true);
   for (std::size_t victim = 0;; ++victim) {
-    CAPTURE(int{level}, is_cut_short, victim);
-    StoreFixture fixture(1, level);
+    CAPTURE(is_of_level_17, is_cut_short, victim);
+    StoreFixture fixture;
     fill_with_hole(fixture);
     fixture.stop(false);
     if (victim == fixture.segments().size()) break;
+    if (is_of_level_17) rewind_to_level_17(fixture.world, fixture.process.disk());
     delete_index(fixture);
     const std::string name = fixture.segments()[victim];
     if (is_cut_short) {
@@ -51,7 +53,7 @@ TEST_CASE("a segment that is lost with the index is noticed", "[store]") {
     }
     fixture.open();
     CHECK_FALSE(vouches_for_old_blocks(fixture));
-    CHECK((level < 18 || !complete(fixture)));
+    CHECK((is_of_level_17 || !complete(fixture)));
     fixture.restart();
     CHECK_FALSE(fixture.store->recovery().records_lost);
     CHECK_FALSE(vouches_for_old_blocks(fixture));
@@ -75,7 +77,8 @@ TEST_CASE("a store that has lost a segment vouches for no position of its past",
 }
 
 TEST_CASE("the newest segments are lost with the index, and the store asks for what was in them", "[store]") {
-  StoreFixture fixture(1, GENERATE(Level{17}, Level{18}));
+  const bool is_of_level_17 = GENERATE(true, false);
+  StoreFixture fixture;
   fill(fixture, kKept / 2);
   fixture.flush();
   const std::size_t flushed_count = fixture.segments().size();
@@ -85,6 +88,7 @@ TEST_CASE("the newest segments are lost with the index, and the store asks for w
     if (i % 10 == 9) fixture.sync();
   }
   fixture.stop(false);
+  if (is_of_level_17) rewind_to_level_17(fixture.world, fixture.process.disk());
   delete_index(fixture);
   REQUIRE(fixture.segments().size() > flushed_count);
   while (fixture.segments().size() > flushed_count)
@@ -100,7 +104,7 @@ TEST_CASE("the newest segments are lost with the index, and the store asks for w
 }
 
 TEST_CASE("the loss of all segments with the index is noticed", "[store]") {
-  StoreFixture fixture(1, GENERATE(Level{17}, Level{18}));
+  StoreFixture fixture;
   fill_around_dead(fixture);
   fixture.restart();
   REQUIRE(sim::run(fixture.world, fixture.store->save_superblock()));
@@ -118,7 +122,7 @@ TEST_CASE("an index is lost at any step of a compaction, and no segment seems to
   std::optional<Result<void>> compacted;
   for (int events = 0; !compacted; ++events) {
     CAPTURE(events, power_cut);
-    StoreFixture fixture(static_cast<std::uint64_t>(events) + 1, 18);
+    StoreFixture fixture(static_cast<std::uint64_t>(events) + 1);
     fill_around_dead(fixture);
     {
       Scope scope;
@@ -140,15 +144,16 @@ TEST_CASE("an index is lost at any step of a compaction, and no segment seems to
 }
 
 TEST_CASE("a store without index and inventory vouches for nothing until it has caught up", "[store]") {
-  StoreFixture fixture(1, 17);
+  const OriginalLayout original_layout;
+  StoreFixture fixture;
   fill_with_hole(fixture);
-  fixture.store->superblock().level = 18;
-  REQUIRE(sim::run(fixture.world, fixture.store->save_superblock()));
   // In the second round the index is only damaged. It knows no more than the first round did.
-  for (const bool is_deleted : {true, false, true}) {
+  for (int round = 1; round <= 3; ++round) {
+    const bool is_deleted = round != 2;
     fixture.store->superblock().index_damaged = !is_deleted;
     REQUIRE(sim::run(fixture.world, fixture.store->save_superblock()));
     fixture.stop(false);
+    if (round == 1) rewind_to_level_17(fixture.world, fixture.process.disk());
     if (is_deleted) delete_index(fixture);
     fixture.open();
     CHECK(complete(fixture));
@@ -168,7 +173,8 @@ TEST_CASE("a store without index and inventory vouches for nothing until it has 
 }
 
 TEST_CASE("a replica that has left or is back keeps its watermark if it may lack segments", "[store]") {
-  StoreFixture fixture(1, 17);
+  const OriginalLayout original_layout;
+  StoreFixture fixture;
   fill_with_hole(fixture);
   Superblock& superblock = fixture.store->superblock();
   if (GENERATE(false, true))
@@ -177,6 +183,7 @@ TEST_CASE("a replica that has left or is back keeps its watermark if it may lack
     for (const HolderList& list : first_lists(1, {1, 2, 3}, 2, 2)) superblock.lists.update(list);
   REQUIRE(sim::run(fixture.world, fixture.store->save_superblock()));
   fixture.stop(false);
+  rewind_to_level_17(fixture.world, fixture.process.disk());
   delete_index(fixture);
   fixture.open();
   CHECK_FALSE(complete(fixture));
@@ -184,7 +191,7 @@ TEST_CASE("a replica that has left or is back keeps its watermark if it may lack
 }
 
 TEST_CASE("an old segment that comes back does not hide a lost one", "[store]") {
-  StoreFixture fixture(1, 18);
+  StoreFixture fixture;
   fill_around_dead(fixture);
   const sim::SimDisk::Copy before = fixture.process.disk().copy();
   fixture.compact();
@@ -200,7 +207,7 @@ TEST_CASE("an old segment that comes back does not hide a lost one", "[store]") 
 }
 
 TEST_CASE("a lost segment that is copied over a newer one of its number is noticed", "[store]") {
-  StoreFixture fixture(1, 18);
+  StoreFixture fixture;
   fill(fixture, 10);
   fixture.flush();
   fixture.restart();
@@ -230,7 +237,7 @@ TEST_CASE("a lost segment that is copied over a newer one of its number is notic
 }
 
 TEST_CASE("segments go although the inventory finds no space, and none seems to be missing", "[store]") {
-  StoreFixture fixture(1, 18);
+  StoreFixture fixture;
   fill_around_dead(fixture);
   const std::size_t before = fixture.segments().size();
   const bool stays_full = GENERATE(false, true);
@@ -248,10 +255,17 @@ TEST_CASE("segments go although the inventory finds no space, and none seems to 
   CHECK(vouches_for_old_blocks(fixture) == !stays_full);
 }
 
-TEST_CASE("a store of level 17 has no inventory", "[store]") {
-  StoreFixture fixture(1, 17);
+TEST_CASE("a store of level 17 opens whole, and gets an inventory", "[store]") {
+  StoreFixture fixture;
   fill_with_hole(fixture);
-  CHECK_FALSE(fixture.process.disk().content("inventory"));
+  fixture.stop(false);
+  rewind_to_level_17(fixture.world, fixture.process.disk());
+  fixture.open();
+  CHECK_FALSE(fixture.store->recovery().index_rebuilt);
+  CHECK(vouches_for_old_blocks(fixture));
+  CHECK(count_good(fixture, kKept) == kKept);
+  fixture.world.run_for(3s);
+  CHECK(fixture.process.disk().content("inventory").has_value());
 }
 
 }  // namespace mendfs::store::test::recovery_test

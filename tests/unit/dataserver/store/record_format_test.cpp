@@ -23,6 +23,8 @@ std::string joined(const std::vector<ByteView>& pieces) {
 }  // namespace
 
 TEST_CASE("the bytes of a record are those of the format page", "[store]") {
+  // Later levels add a mark and their fields to the meta, which tests/formats checks.
+  const AtLevel packed_at(kFirstNamedLevel);
   const Run run = make_run({.inode = 0x1122, .first = 4, .count = 2, .version = {7, 8}, .cut = 3, .last_size = 5});
   RecordBatch batch;
   batch.add(run);
@@ -54,6 +56,8 @@ TEST_CASE("the bytes of a record are those of the format page", "[store]") {
 }
 
 TEST_CASE("a record is found only where it was written, and only whole", "[store]") {
+  const Level level = GENERATE(Level{kFirstNamedLevel}, Level{kLevel});
+  const AtLevel packed_at(level);
   const Run run = make_run({.count = 3, .version = {1, 1}, .last_size = 100});
   RecordBatch batch;
   batch.add(run);
@@ -68,7 +72,7 @@ TEST_CASE("a record is found only where it was written, and only whole", "[store
   CHECK(decoded(bytes, position));
   CHECK_FALSE(decoded(bytes, position + 8));
   CHECK_FALSE(decoded(bytes, position_of(2, 800)));
-  const std::size_t head_size = kPrefixSize + kRunMetaSize;
+  const std::size_t head_size = kPrefixSize + pack(run.header).size();
   for (std::size_t bit = 0; bit < head_size * 8; ++bit) {
     std::string damaged = bytes;
     damaged[bit / 8] = static_cast<char>(damaged[bit / 8] ^ (1 << bit % 8));

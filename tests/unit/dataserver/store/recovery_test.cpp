@@ -4,6 +4,7 @@
 #include <map>
 
 #include "tests/unit/dataserver/store/numbered_blocks.h"
+#include "tests/unit/dataserver/store/old_store.h"
 
 namespace mendfs::store::test::recovery_test {
 
@@ -329,6 +330,29 @@ TEST_CASE("a crash while the superblock is saved leaves the old or the new one",
   }
   fixture.restart(true);
   CHECK((fixture.store->superblock().term_confirmed == 1 || fixture.store->superblock().term_confirmed == 2));
+}
+
+TEST_CASE("a store of an earlier release opens whole after a crash at any step of its first start", "[store]") {
+  const Level level = GENERATE(Level{16}, Level{17}, Level{18});
+  const bool power_cut = GENERATE(false, true);
+  bool has_opened = false;
+  for (int events = 0; !has_opened; ++events) {
+    CAPTURE(int{level}, power_cut, events);
+    StoreFixture fixture(static_cast<std::uint64_t>(events) + 1);
+    fill(fixture, 10);
+    fixture.flush();
+    fixture.append(spec_of(10));
+    fixture.sync();
+    fixture.stop(false);
+    set_stored_level(fixture.world, fixture.process.disk(), level);
+    int left = events;
+    has_opened = fixture.open_until([&] { return left-- <= 0; });
+    fixture.stop(power_cut);
+    fixture.open();
+    REQUIRE(load_superblock(fixture.process.disk()).value().level == kPromisedLevel);
+    REQUIRE(complete(fixture));
+    REQUIRE(count_good(fixture, 11) == 11);
+  }
 }
 
 TEST_CASE("what a failed sync left in memory only is durable after the next start", "[store]") {

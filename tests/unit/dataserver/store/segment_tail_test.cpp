@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <catch2/catch.hpp>
 
+#include "dataserver/store/format/segment_contents.h"
 #include "tests/unit/dataserver/store/store_fixture.h"
 
 namespace mendfs::store::test::segment_tail_test {
@@ -66,8 +67,8 @@ TEST_CASE("while little is written between syncs a segment has its size and zero
 }
 
 TEST_CASE("large writes get no zeros ahead, and a full segment keeps none", "[store]") {
-  // From format version 18 on, a full segment also has a table of contents, which does not count as stored.
-  StoreFixture fixture(1, 17);
+  const OriginalLayout original_layout;
+  StoreFixture fixture;
   for (std::uint64_t number = 0; number < 20; ++number) {
     fixture.append({.first = 300 * number, .count = 80, .version = {1, number + 1}});
     fixture.sync();
@@ -79,7 +80,11 @@ TEST_CASE("large writes get no zeros ahead, and a full segment keeps none", "[st
   }
   std::uint64_t total = 0;
   const std::vector<std::string> names = fixture.segments();
-  for (const std::string& name : names) total += fixture.process.disk().content(name)->size();
+  for (const std::string& name : names) {
+    // A table of contents does not count as stored.
+    const std::string bytes = fixture.process.disk().content(name).value();
+    total += bytes.size() - ContentsReader::size_by_trailer(bytes_of(bytes));
+  }
   const Result<StoreSpace> space = fixture.store->space();
   REQUIRE(space);
   const std::size_t ahead = fixture.process.disk().content(names.back())->size() - offset_of(fixture.store->position());

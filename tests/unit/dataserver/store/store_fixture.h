@@ -65,9 +65,8 @@ inline protocol::CutRecord deletion_of(InodeNumber inode, InodeNumber moved_to =
 class StoreFixture {
  public:
   /// The test itself runs at the format version of the store's process.
-  explicit StoreFixture(std::uint64_t seed = 1, Level level = kLevel)
-      : settings(3, level), world(seed), process(world.process("dataserver")) {
-    use_level(level);
+  explicit StoreFixture(std::uint64_t seed = 1) : settings(3), world(seed), process(world.process("dataserver")) {
+    use_level(kLevel);
     options.name = "dataserver 3 (./datastore3)";
     options.segment_size = 64u << 10;
     open();

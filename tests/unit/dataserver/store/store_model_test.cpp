@@ -55,7 +55,7 @@ struct Model {
 
 class ModelTest {
  public:
-  explicit ModelTest(std::uint64_t seed) : fixture_(seed, seed % 3 == 0 ? kPromisedLevel : kLevel), random_(seed) {
+  explicit ModelTest(std::uint64_t seed) : fixture_(seed), random_(seed) {
     fixture_.store.reset();
     fixture_.options.segment_size = 48 * test_block_size();
     fixture_.options.cached_runs_max = 20;  // so that the index is really asked
