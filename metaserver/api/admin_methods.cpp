@@ -161,6 +161,7 @@ Result<answers::ClusterStatus> AdminMethods::describe_ring() {
   out.cluster = ring ? to_string(ring->cluster.cluster) : std::string();
   out.drain_space_missing = ring ? health_.drain_space_missing(*ring) : 0;
   out.inodes = inodes;
+  // ring.status is also answered while the conversion waits, and the names may be uncounted then.
   MENDFS_TRY(const bool are_counted, leading_.names.are_names_counted());
   if (ring && are_counted) {
     MENDFS_TRY(const FolderRecord root, leading_.names.folder(kRootInode));

@@ -112,8 +112,6 @@ FolderMethods::Answer FolderMethods::handle(Subject& subject, folder_op::Measure
     reply.amount = {S_ISREG(file.mode) ? file.size : 0, 1, 0};
     co_return reply;
   }
-  MENDFS_CO_TRY(const bool are_counted, leading_.names.are_names_counted());
-  if (!are_counted) co_return Error{ErrorCode::Busy, "the files are still being counted: try again in a minute"};
   MENDFS_CO_TRY(const FolderRecord folder, leading_.names.folder(found->inode));
   reply.amount = {folder.sums.bytes(), folder.sums.files, folder.sums.directories};
   reply.quota_bytes = folder.quota_bytes;

@@ -68,8 +68,7 @@ Task<Result<rpc::Value>> GatewayTable::tell(std::vector<rpc::Value> parameters) 
     url_.hear(std::move(main), told_at_);
     s3_url_.hear(std::move(s3), told_at_);
   }
-  // At a lower level than that of the state, a limited key would be packed as a full one.
-  co_return rpc::Value(rpc::Bytes{pack(table, std::max(level_in_use(), leading_.names.level()))});
+  co_return rpc::Value(rpc::Bytes{pack(table)});
 }
 
 }  // namespace mendfs::metaserver

@@ -35,6 +35,7 @@ void limit_by_quota(StatFsReply& reply, const FolderRecord& folder) {
 }  // namespace
 
 Task<Result<OpenSessionRequest::Answer>> MountCalls::open(OpenSessionRequest request) {
+  // The request of the oldest clients names no release, so unpacking has left this program's own release there.
   if (request.level < kPromisedLevel) request.release = {};
   if (request.release.version.size() > kVersionSizeMax) co_return Error{ErrorCode::Malformed, "a version is too long"};
   // A filesystem that is still to be made may get any level that this program knows.

@@ -90,9 +90,6 @@ void UserMethods::add_to(rpc::MethodTable& methods) {
 
 Task<Result<rpc::Value>> UserMethods::change(UserChange what, Parameters parameters) {
   MENDFS_CO_TRY(ChangeUser command, user_change_in(what, parameters));
-  // Below that level, the command would be logged without its limits.
-  if ((command.user.is_read_only || !command.user.buckets.empty()) && leading_.names.level() < 18)
-    co_return Error{ErrorCode::NotSupported, "restricted access keys work only after `mend upgrade finish`"};
   Command::Body body = std::move(command);
   MENDFS_CO_TRY(const Outcome outcome, co_await table_.change(std::move(body)));
   // A home may have been made.

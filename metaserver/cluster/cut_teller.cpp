@@ -19,10 +19,6 @@ constexpr std::size_t kFinishedAtOnce = 128;
 /// Between two pages of what an earlier leader has left, or for which there was no room.
 constexpr auto kSweepPause = std::chrono::milliseconds(100);
 
-bool names_top_without_cuts(const protocol::CutRecord& record) {
-  return record.newest && !record.newest->below.empty() && record.newest->cuts.number() == 0;
-}
-
 }  // namespace
 
 Task<void> CutTeller::run() {
@@ -63,10 +59,6 @@ Result<std::vector<PendingCuts>> CutTeller::queued(Kind kind, InodeNumber after,
 }
 
 bool CutTeller::add(const PendingCuts& file) {
-  // Below level 18 a restore logs a top before its cuts, and a power cut may come between. Dataservers keep what they
-  // hear first, so the top waits until the restore has ended.
-  const bool may_lack_cuts = leading_.names.level() < 18 && leading_.member.restored_over() > 0;
-  if (may_lack_cuts && std::ranges::any_of(file.before, names_top_without_cuts)) return false;
   bool is_snapshot = false;
   if (file.record.deleted) {
     const Result<std::optional<SnapshotRecord>> snapshot = leading_.names.snapshot(file.inode);

@@ -43,7 +43,7 @@ Task<void> RunningClock::run() {
 Task<void> RunningClock::keep_logging() {
   for (Duration pause = kTimeLoggedFirstAfter; !submitter_.failure(); pause = std::min(2 * pause, kTimeLoggedEvery)) {
     co_await sleep_for(loop_, pause);
-    if (read_only_.is_on() || names_.level() < LogRunningTime::kSince) continue;
+    if (read_only_.is_on()) continue;
     // Only the trash has times for which minutes matter.
     const Result<TrashTotals> trash = names_.trash_totals();
     if (pause < kTimeLoggedEvery && trash.ok() && trash->count == 0) continue;

@@ -1,8 +1,8 @@
 // Says when a time is over. A wall clock can be wrong, now or when a thing was made. So a time is over only when the
 // filesystem has also run for so long (namespace/records/running_time.h). Whatever deletes by age asks here.
 //
-// The leader counts, and logs the count now and then. The next leader goes on from there. Below level 18 nothing is
-// logged, and each leader begins at zero. Exists while this metaserver leads. Loop thread only.
+// The leader counts, and logs the count now and then. The next leader goes on from there. Exists while this
+// metaserver leads. Loop thread only.
 #pragma once
 
 #include <cstdint>

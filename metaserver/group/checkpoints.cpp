@@ -88,6 +88,17 @@ Task<void> Checkpoints::keep_making(Duration every) {
   }
 }
 
+Task<Result<std::string>> Checkpoints::make_detached() {
+  auto [promise, future] = make_promise<Result<std::string>>(env_.loop);
+  scope_.spawn(make_and_answer(promise));
+  co_return co_await future;
+}
+
+Task<void> Checkpoints::make_and_answer(Promise<Result<std::string>> answer) {
+  Result<std::string> made = co_await make();
+  answer.set(std::move(made));
+}
+
 Task<Result<std::string>> Checkpoints::make() {
   const Mutex::Lock turn = co_await turn_.lock();
   co_return co_await make_in_turn(std::string());

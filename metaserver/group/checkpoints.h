@@ -24,13 +24,16 @@ class Checkpoints {
       : env_(env), member_(member), kept_(kept), on_restore_(std::move(on_restore)), turn_(env.loop) {}
 
   void add_to(rpc::MethodTable& methods);
-  /// Returns the name of the new checkpoint. NotFound: there is nothing to copy yet.
-  Task<Result<std::string>> make();
+  /// Makes a checkpoint, and returns its name. NotFound: there is nothing to copy yet. The work goes on if the caller
+  /// is destroyed, because a Member that is interrupted while it saves or copies its state never saves again.
+  Task<Result<std::string>> make_detached();
   /// Never ends.
   Task<void> keep_making(Duration every);
 
  private:
   using Parameters = std::vector<rpc::Value>;
+  Task<Result<std::string>> make();
+  Task<void> make_and_answer(Promise<Result<std::string>> answer);
   /// Requires: the caller has its turn. `needed`: stays, however old it is.
   Task<Result<std::string>> make_in_turn(std::string needed);
   Task<Result<void>> make_daily(std::string name);

@@ -7,7 +7,6 @@
 
 #include "answers/group.h"
 #include "metaserver/group/restore.h"
-#include "metaserver/group/way_back.h"
 #include "metaserver/raft/survivor.h"
 #include "protocol/common/timing.h"
 #include "protocol/control/control_call.h"
@@ -235,12 +234,6 @@ Task<Result<Value>> GroupMethods::add_member(Parameters parameters) {
   MENDFS_CO_TRY_VOID(check_release("the metaserver at " + address, met.release, level_in_use()));
   if (member_.restored_over() > 0 || is_accepting(env_.disk))
     co_return Error{ErrorCode::Unavailable, "the metadata is being restored: add metaservers when that has ended"};
-  MENDFS_CO_TRY(const RestoreRecord restore, member_.names().last_restore());
-  if (met.release.newest < AcceptRestore::kSince && restore.epoch > accepted_here(env_.disk))
-    co_return Error{ErrorCode::Refused,
-                    fmt::format("the metaserver at {} would free data that is needed to undo the last restore: upgrade "
-                                "it first, or close the undo window with \"mend checkpoint accept\"",
-                                address)};
   // The others will call it by the name that it has given itself.
   MENDFS_CO_TRY(const raft::Introduction again, co_await meet(met.address));
   if (again.id != met.id)

@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "metaserver/group/restore.h"
-#include "protocol/control/rescue.h"
 
 namespace mendfs::metaserver {
 namespace {
@@ -136,7 +135,6 @@ Result<void> Member::apply_one(LogIndex index, const raft::Entry& entry) {
   MENDFS_TRY(auto applied, apply_entry(names(), index, entry, cold));
   bytes_since_save_ += entry.bytes.size();
   tail_.add(index, entry, applied && is_worth_rescuing(applied->first.body));
-  if (names().level() < protocol::kRescueSince) tail_.forget_through(index);
   use_level(names().level());
   // So the state shrinks too, and a restart does not replay the deletions. And it finds the new level at once.
   if (applied && is_one_of<EndCensus, RaiseLevel>(applied->first.body)) bytes_since_save_ += options_.checkpoint_bytes;
@@ -147,7 +145,6 @@ Result<void> Member::apply_one(LogIndex index, const raft::Entry& entry) {
 
 /// The entries behind the state follow as they are applied.
 Result<void> Member::load_tail() {
-  if (names().level() < protocol::kRescueSince) return {};
   for (LogIndex next = std::max(store_->base() + 1, log_->first_of_last(kSegmentsKeptAlone)); next <= applied();) {
     MENDFS_TRY(std::vector<raft::Entry> entries, store_->read(next, applied()));
     if (entries.empty()) break;

@@ -106,7 +106,8 @@ class Member final : private raft::StateMachine {
   /// Changes up to this one survive a power cut.
   LogIndex durable();
   Task<Result<void>> sync(LogIndex index);
-  /// It ends with applied(). Below level 18 it has no entries.
+  /// It ends with applied(). After a conversion it may begin with entries of an earlier level. A rescue copy takes
+  /// those like any others, because a restore applies each entry at the level of the state before it.
   LogTail& tail() { return tail_; }
 
   /// The state as of applied(). It must end while somebody listens.

@@ -17,8 +17,8 @@ std::vector<std::string> saved_checkpoints(Disk& disk);
 Task<Result<void>> add_saved_checkpoint(Disk& disk, std::string name);
 Result<void> forget_saved_checkpoints(Disk& disk);
 
-/// The epoch of the last restore that is known here to be accepted; 0: none. Below level 18 no command says that, and a
-/// later restore takes such a command back.
+/// The epoch of the last restore that is known here to be accepted; 0: none. No command may say that before the
+/// conversion, and a later restore takes such a command back.
 std::uint64_t accepted_here(Disk& disk);
 Task<Result<void>> accept_here(Disk& disk, std::uint64_t epoch);
 

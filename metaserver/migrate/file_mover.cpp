@@ -136,50 +136,6 @@ Task<Result<void>> FileMover::move(InodeNumber inode, RingNumber ring, std::uint
   co_return Result<void>();
 }
 
-Task<Result<void>> FileMover::merge(EndMerge layers, std::uint64_t end, std::function<bool()> may_go_on) {
-  MENDFS_CO_TRY_VOID(co_await mount());
-  OpenFlags flags;
-  MENDFS_CO_TRY(const client::Opened from, co_await filesystem_->open_found(layers.upper, flags));
-  const OpenHandle upper(*filesystem_, from.handle);
-  flags.write = true;
-  MENDFS_CO_TRY(const client::Opened to, co_await filesystem_->open_found(layers.lower, flags));
-  const OpenHandle lower(*filesystem_, to.handle);
-  for (std::uint64_t at = 0; at < end;) {
-    if (!may_go_on()) co_return Error{ErrorCode::NoSpace, "the dataservers have little space left"};
-    MENDFS_CO_TRY(const client::DataMap map, co_await filesystem_->map_top(from.handle, at));
-    const std::uint64_t until = std::min(map.until, end);
-    for (at = map.data.first_in(at); at < until; at = map.data.first_in(at)) {
-      const std::uint64_t begin = std::exchange(at, std::min(map.data.first_not_in(at), until));
-      MENDFS_CO_TRY_VOID(co_await merge_stretch(from.handle, to.handle, begin, at));
-    }
-    at = until;
-  }
-  MENDFS_CO_TRY_VOID(co_await filesystem_->flush(to.handle));
-  co_return co_await filesystem_->fsync(to.handle, true);
-}
-
-/// A stretch may include blocks that the upper layer does not have. These are read from the lower one, and stay the
-/// same.
-Task<Result<void>> FileMover::merge_stretch(HandleId from, HandleId to, std::uint64_t begin, std::uint64_t end) {
-  using Place = std::optional<std::uint64_t>;
-  while (begin < end) {
-    MENDFS_CO_TRY(const Place data, co_await filesystem_->seek(from, begin, client::SeekTo::Data));
-    if (const std::uint64_t hole_end = std::min(data.value_or(end), end); hole_end > begin) {
-      MENDFS_CO_TRY_VOID(co_await filesystem_->allocate(to, client::AllocateMode::PunchHole, begin, hole_end - begin));
-      begin = hole_end;
-      continue;
-    }
-    const auto size = static_cast<std::uint32_t>(std::min(moved_piece_size(to), end - begin));
-    MENDFS_CO_TRY(Buffer bytes, co_await filesystem_->read(from, begin, size));
-    if (bytes.size() != size) co_return Error{ErrorCode::Internal, "a layer has an end"};
-    co_await turn_for_long(leading_.loop);
-    client::PreparedWrite piece = client::prepare_write(begin, std::move(bytes), client::block_size_of(to));
-    MENDFS_CO_TRY_VOID(co_await filesystem_->write(to, std::move(piece)));
-    begin += size;
-  }
-  co_return Result<void>();
-}
-
 /// Durable afterwards, and as long as the file with its strays.
 Task<Result<void>> FileMover::copy(InodeNumber from, HandleId to) {
   OpenFlags reading;
@@ -232,11 +188,6 @@ Task<Result<void>> FileMover::copy_strays(HandleId from, HandleId to, std::uint6
       bytes = bytes.slice(0, size_without_last_zeros(bytes.view()));
       if (bytes.empty()) continue;
       rare_branch<"migration: strays are copied">();
-      // Before that level MoveData refuses such a copy, or cuts it off.
-      if (leading_.names.level() < 18)
-        co_return Error{
-            ErrorCode::Busy,
-            "a mount that was cut off has written beyond its end; it is migrated after mend upgrade finish"};
       client::PreparedWrite piece = client::prepare_write(offset, std::move(bytes), client::block_size_of(to));
       MENDFS_CO_TRY_VOID(co_await filesystem_->write(to, std::move(piece)));
     }

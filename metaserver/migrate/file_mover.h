@@ -3,7 +3,6 @@
 #pragma once
 
 #include <cstdint>
-#include <functional>
 #include <memory>
 
 #include "env/mutex.h"
@@ -29,10 +28,6 @@ class FileMover {
   /// The file lies in this ring then, or in the one that has taken its place. Busy: somebody has it open for writing,
   /// or has changed it meanwhile. StaleHandle: it is gone, or the copy is. Many files may be moved at once.
   Task<Result<void>> move(InodeNumber inode, RingNumber ring, std::uint32_t stripe_blocks);
-  /// Writes all that the upper layer has before `end` into the lower one, durably. Nobody sees that: the upper one
-  /// hides just these blocks. Io: one of them is lost. `may_go_on` is asked now and then. Requires: it is settled.
-  /// For level 17: from 18 on, the dataservers merge (layer_holders.h).
-  Task<Result<void>> merge(EndMerge layers, std::uint64_t end, std::function<bool()> may_go_on);
   /// How many bytes a copy of the file has: its holes do not count.
   Task<Result<std::uint64_t>> used_size(protocol::Attributes file);
   /// There is nothing to move for a while. Requires: no other call is under way.
@@ -41,7 +36,6 @@ class FileMover {
  private:
   Task<Result<void>> mount();
   Task<Result<void>> copy(InodeNumber from, client::HandleId to);
-  Task<Result<void>> merge_stretch(client::HandleId from, client::HandleId to, std::uint64_t begin, std::uint64_t end);
   enum class Zeros { AreData, AreHoles };
   Task<Result<void>> copy_data(client::HandleId from, client::HandleId to, Zeros zeros);
   Task<Result<void>> copy_strays(client::HandleId from, client::HandleId to, std::uint64_t end_of_file);

@@ -50,8 +50,8 @@ Result<std::uint32_t> copies_worth_a_search(Namespace& names) {
   std::uint32_t of_folders = 0;
   std::uint32_t of_files = UINT32_MAX;
   for (const auto& [ring, use] : state.rings) {
-    if (!use || use->directories > 0) of_folders = std::max(of_folders, ring.copy_count);
-    if (!use || use->files > 0) of_files = std::min(of_files, ring.copy_count);
+    if (use.directories > 0) of_folders = std::max(of_folders, ring.copy_count);
+    if (use.files > 0) of_files = std::min(of_files, ring.copy_count);
   }
   return of_files < of_folders ? of_folders : 0;
 }
@@ -162,8 +162,6 @@ Task<Result<bool>> Follower::follow_moved_files() {
 /// Continues the search for about a second, so that other migrations do not wait for all of it.
 Task<Result<void>> Follower::search_moved_files() {
   if (!searched_up_to_ && !is_search_due_) co_return Result<void>();
-  MENDFS_CO_TRY(const bool are_parents_known, leading_.names.are_names_counted());
-  if (!are_parents_known) co_return Result<void>();
   if (!searched_up_to_) {
     searched_up_to_ = 0;
     is_search_due_ = false;

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <chrono>
 #include <map>
-#include <numeric>
 #include <utility>
 
 #include "base/assert.h"
@@ -41,20 +40,17 @@ Result<void> first_failure(const std::vector<Result<void>>& results) {
 /// Counts the bytes of one layer, some in each column at a time.
 struct LayerHolders::Tally {
   Tally(InodeNumber layer, const Layout& of, std::uint64_t begin, std::uint64_t end)
-      : number(layer), layout(of), block_count((end + of.block_size - 1) / of.block_size), bytes(of.slot_count) {
+      : number(layer), layout(of), block_count((end + of.block_size - 1) / of.block_size) {
     for (const Range range : all_ranges(layout))
       next.push_back(first_in_range(begin / layout.block_size, range, layout));
   }
   bool is_done() const { return std::ranges::min(next) >= block_count; }
-  std::uint64_t sum() const { return std::accumulate(bytes.begin(), bytes.end(), std::uint64_t{0}); }
 
   InodeNumber number;
   Layout layout;
   std::uint64_t block_count;
-  InodeNumber unless = 0;  // blocks that this layer has too do not count
-  // These are indexed by column.
-  std::vector<std::uint64_t> bytes;
-  std::vector<BlockIndex> next;
+  std::uint64_t bytes = 0;
+  std::vector<BlockIndex> next;  // indexed by column
 };
 
 template <class Request>
@@ -77,27 +73,14 @@ Task<Result<void>> LayerHolders::count_in_column(Tally* tally, std::uint32_t col
   const Layout layout = tally->layout;
   BlockIndex& next = tally->next[column];
   const BlockRun blocks = protocol::column_from(next, layout.striping(), tally->block_count);
-  std::vector<protocol::CheckedPart> answers;
-  for (const InodeNumber number : {tally->number, tally->unless}) {
-    if (number == 0) break;
-    protocol::CheckRequest request;
-    request.parts.push_back({number, layout, blocks, false});
-    MENDFS_CO_TRY(protocol::CheckReply reply, co_await ask_primary(range_of(next, layout), std::move(request)));
-    if (!protocol::goes_on(reply, 1)) co_return Error{ErrorCode::Malformed, "a dataserver tells of no block"};
-    protocol::CheckedPart& part = answers.emplace_back(std::move(reply.parts.front()));
-    // The other layer is not walked where this one has nothing.
-    if (number == tally->number && tally->unless != 0 && part.runs.front().state == protocol::BlockState::Absent) {
-      part.runs.resize(1);
-      break;
-    }
-  }
-  for (const std::vector<protocol::CheckedRun>& row : protocol::side_by_side(std::move(answers))) {
-    const protocol::CheckedRun& run = row.front();
+  protocol::CheckRequest request;
+  request.parts.push_back({tally->number, layout, blocks, false});
+  MENDFS_CO_TRY(const protocol::CheckReply reply, co_await ask_primary(range_of(next, layout), std::move(request)));
+  if (!protocol::goes_on(reply, 1)) co_return Error{ErrorCode::Malformed, "a dataserver tells of no block"};
+  for (const protocol::CheckedRun& run : reply.parts.front().runs) {
     if (run.state == protocol::BlockState::Unknown)
       co_return Error{ErrorCode::Unavailable, "a replica is being rebuilt"};
-    const bool is_in_both = row.size() > 1 && row.back().state == protocol::BlockState::Data;
-    if (run.state == protocol::BlockState::Data && !is_in_both)
-      tally->bytes[column] += std::uint64_t{run.count} * layout.block_size;
+    if (run.state == protocol::BlockState::Data) tally->bytes += std::uint64_t{run.count} * layout.block_size;
     next = layout.striping().advance(next, run.count);
   }
   co_return Result<void>();
@@ -108,12 +91,12 @@ Task<Result<protocol::MergeWay>> LayerHolders::choose_way(protocol::FileRef pair
   Tally beyond(pair.inode, pair.layout, std::min(pair.below.front().limit, end), end);
   while (!beyond.is_done()) {
     MENDFS_CO_TRY_VOID(co_await count_some(&beyond));
-    if (beyond.sum() > kStoredTwiceMax) co_return protocol::MergeWay::Upwards;
+    if (beyond.bytes > kStoredTwiceMax) co_return protocol::MergeWay::Upwards;
   }
   Tally upper(pair.inode, pair.layout, 0, end);
   Tally lower(pair.below.front().number, pair.layout, 0, end);
   for (;;) {
-    const bool is_upper_smaller = upper.sum() <= lower.sum();
+    const bool is_upper_smaller = upper.bytes <= lower.bytes;
     Tally* const smaller = is_upper_smaller ? &upper : &lower;
     if (smaller->is_done()) co_return is_upper_smaller ? protocol::MergeWay::Downwards : protocol::MergeWay::Upwards;
     MENDFS_CO_TRY_VOID(co_await count_some(smaller));
@@ -130,7 +113,7 @@ Task<Result<void>> LayerHolders::merge(protocol::FileRef layers, protocol::Merge
   request.start = leading_.incarnation.start;
   request.layers = std::move(layers);
   request.way = way;
-  MENDFS_CO_TRY(const Rooms before, rooms(request.layers.layout, {}));
+  MENDFS_CO_TRY(const Rooms before, rooms(request.layers.layout));
   for (double moved = 0;; moved += kMovedInRound) {
     if (std::ranges::none_of(next, [](const auto& first) { return first.has_value(); })) co_return Result<void>();
     if (way != protocol::MergeWay::DropHidden)
@@ -159,7 +142,7 @@ Task<Result<void>> LayerHolders::merge_piece(protocol::MergePieceRequest request
 /// Compaction leaves dropped bytes where they lie among many that stay. Others write too, so no more than `moved`
 /// counts.
 Result<void> LayerHolders::check_room_since(const Rooms& before, const Layout& layout, double moved) {
-  MENDFS_TRY(const Rooms now, rooms(layout, {}));
+  MENDFS_TRY(const Rooms now, rooms(layout));
   for (const auto& [slot, room] : now) {
     if (!before.contains(slot) || room.free >= room.size * kFreeAfterLargeCopy) continue;
     const bool is_scarce = room.free < room.size * kFreeForPeople;
@@ -172,45 +155,23 @@ Result<void> LayerHolders::check_room_since(const Rooms& before, const Layout& l
   return {};
 }
 
-Result<LayerHolders::Rooms> LayerHolders::rooms(const Layout& layout, const std::vector<std::uint64_t>& more) {
+Result<LayerHolders::Rooms> LayerHolders::rooms(const Layout& layout) {
   MENDFS_TRY(const SharedRing ring, leading_.map.state());
-  const double with_digests = 1 + static_cast<double>(sizeof(Digest)) / layout.block_size;
-  std::map<Slot, double> taken;
+  const DiskUse use(*ring, *leading_.map.watch());
+  Rooms all;
   for (const Range range : all_ranges(layout)) {
     const HolderList* const list = ring->lists->find(range);
     if (list == nullptr) continue;
-    const double bytes = more.empty() ? 0 : static_cast<double>(more[column_of(range)]) * with_digests;
-    for (const Holder& holder : list->holders) taken[holder.slot] += bytes;
+    for (const Holder& holder : list->holders) all[holder.slot] = {use.free_now(holder.slot), use.size(holder.slot)};
   }
-  const DiskUse use(*ring, *leading_.map.watch());
-  Rooms all;
-  for (const auto& [slot, bytes] : taken) all[slot] = {use.free_now(slot) - bytes, use.size(slot), bytes};
   return all;
 }
 
 bool LayerHolders::has_room_for_pieces(const Layout& layout) {
-  const Result<Rooms> all = rooms(layout, {});
+  const Result<Rooms> all = rooms(layout);
   return all.ok() && std::ranges::all_of(*all, [](const auto& room) {
            return room.second.free >= std::min<double>(kStoredTwiceMax, room.second.size * kFreeForPeople);
          });
-}
-
-bool LayerHolders::has_room_to_go_on(const Layout& layout) {
-  const Result<Rooms> all = rooms(layout, {});
-  return all.ok() && std::ranges::all_of(
-                         *all, [](const auto& room) { return room.second.free >= room.second.size * kFreeForPeople; });
-}
-
-Task<Result<void>> LayerHolders::check_room_for_copy(protocol::FileRef pair, std::uint64_t end) {
-  Tally more(pair.inode, pair.layout, 0, end);
-  more.unless = pair.below.front().number;
-  while (!more.is_done()) MENDFS_CO_TRY_VOID(co_await count_some(&more));
-  MENDFS_CO_TRY(const Rooms all, rooms(pair.layout, more.bytes));
-  for (const auto& [slot, room] : all) {
-    if (room.free < room.size * (room.taken > kStoredTwiceMax ? kFreeAfterLargeCopy : kFreeForPeople))
-      co_return Error{ErrorCode::NoSpace, "a disk has no room for it. After \"mend upgrade finish\" merges need none"};
-  }
-  co_return Result<void>();
 }
 
 }  // namespace mendfs::metaserver

@@ -16,34 +16,25 @@ class LayerHolders {
  public:
   LayerHolders(Leading& leading, SlotCalls& calls) : leading_(leading), calls_(calls) {}
 
-  // In the methods below, `pair` is a layer and the one below it, and `end` is where their bytes end.
-
-  /// The smaller layer goes into the larger one. Finding out costs as much as the smaller one is large.
+  /// The smaller layer goes into the larger one. Finding out costs as much as the smaller one is large. `pair` is a
+  /// layer and the one below it, and `end` is where their bytes end.
   Task<Result<protocol::MergeWay>> choose_way(protocol::FileRef pair, std::uint64_t end);
   /// Merges all pieces in all ranges. It fails like protocol::MergePieceRequest, and with NoSpace once a disk that is
-  /// short of space gets fuller. Requires: level 18.
+  /// short of space gets fuller.
   Task<Result<void>> merge(protocol::FileRef layers, protocol::MergeWay way);
   /// Returns whether each of the ring's disks has room for a piece.
   bool has_room_for_pieces(const Layout& layout);
 
-  // Below level 18 a merge copies all of the upper layer before anything goes.
-
-  /// Fails with NoSpace if a disk would be short of space after that copy.
-  Task<Result<void>> check_room_for_copy(protocol::FileRef pair, std::uint64_t end);
-  /// Returns false once a disk is down to its last few percent, which are kept for users' writes.
-  bool has_room_to_go_on(const Layout& layout);
-
  private:
   struct Tally;
   struct Room {
-    double free = 0;  // afterwards
+    double free = 0;
     double size = 0;
-    double taken = 0;
   };
   using Rooms = std::map<Slot, Room>;
 
-  /// Returns the room of each holder of the ring, if each column grew by its entry in `more`.
-  Result<Rooms> rooms(const Layout& layout, const std::vector<std::uint64_t>& more);
+  /// Returns the room of each holder of the ring.
+  Result<Rooms> rooms(const Layout& layout);
   Result<void> check_room_since(const Rooms& before, const Layout& layout, double moved);
   Task<Result<void>> count_some(Tally* tally);
   Task<Result<void>> count_in_column(Tally* tally, std::uint32_t column);

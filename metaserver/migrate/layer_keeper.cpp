@@ -29,17 +29,14 @@ constexpr Duration kDropEvery = std::chrono::seconds(30);
 constexpr int kPausesPerDrop = 10;
 constexpr const char* kDiskIsFull = "a disk is full";
 
-bool dataservers_merge() { return level_in_use() >= 18; }
-
 }  // namespace
 
 LayerKeeper::LayerKeeper(Leading& leading, const RestoreGate& gate, SlotCalls& calls, SessionKeeper& sessions,
-                         LayerSettler& settler, FileMover& mover)
+                         LayerSettler& settler)
     : leading_(leading),
       gate_(gate),
       sessions_(sessions),
       settler_(settler),
-      mover_(mover),
       holders_(leading, calls),
       job_(leading.jobs, {.name = "merges", .every = kTidyEvery}, [this] { return step(); }) {}
 
@@ -58,7 +55,6 @@ Task<Result<Progress>> LayerKeeper::step() {
     if (after == 0) break;
     co_await job_.pause(kTidyPause);
   }
-  if (!is_merging_) co_await mover_.rest();
   co_return progress;
 }
 
@@ -95,16 +91,16 @@ Task<void> LayerKeeper::tidy(std::vector<TidyLayer> page) {
   std::rotate(page.begin(), std::ranges::upper_bound(page, last_worked_on_, {}, &TidyLayer::layer), page.end());
   std::vector<Task<Result<Outcome>>> commands;
   for (const TidyLayer& next : page) {
-    const bool is_left = next.step == LayerStep::Leave && !(dataservers_merge() && stack_over(next.layer));
+    const bool is_left = next.step == LayerStep::Leave && !stack_over(next.layer);
     if (!is_left && !may_touch(next, is_all_safe)) continue;
     if (is_left || next.step == LayerStep::Delete || next.step == LayerStep::Collapse) {
       commands.push_back(leading_.submitter.submit(next));
     } else if (is_all_safe && is_due(next) && !is_merging_) {
-      std::optional<LayerStack> stack = stack_over(next.layer);
+      const std::optional<LayerStack> stack = stack_over(next.layer);
       if (!stack || gate_.holds(stack->whole.number_of(stack->depth - 1))) continue;
       is_merging_ = true;
       last_worked_on_ = next.layer;
-      scope_.spawn(work_on(next, std::move(*stack)));
+      scope_.spawn(work_on(next, stack->whole.layout));
     }
   }
   (void)co_await all_of(leading_.loop, std::move(commands));
@@ -120,7 +116,6 @@ Result<void> LayerKeeper::check_safe() {
 
 /// Nothing of a layer is changed or freed without this.
 bool LayerKeeper::may_touch(const TidyLayer& next, bool is_all_safe) const {
-  if (next.step == LayerStep::Wait && !dataservers_merge()) return false;
   return (is_all_safe || next.step == LayerStep::Delete) && !gate_.holds_step(next);
 }
 
@@ -139,7 +134,7 @@ std::optional<LayerStack> LayerKeeper::stack_over(InodeNumber layer) {
   return std::move(*stack);
 }
 
-Task<void> LayerKeeper::work_on(TidyLayer step, LayerStack stack) {
+Task<void> LayerKeeper::work_on(TidyLayer step, Layout layout) {
   MENDFS_ASSERT(step.step != LayerStep::Delete && step.step != LayerStep::Collapse);
   Pause pause = pauses_[step.layer];
   pauses_.erase(step.layer);
@@ -147,12 +142,12 @@ Task<void> LayerKeeper::work_on(TidyLayer step, LayerStack stack) {
   Result<void> done = Error{ErrorCode::Unavailable, "it is not merged yet"};
   const bool is_merge_due = step.step == LayerStep::Merge && leading_.loop.now() >= pause.next_merge;
   // Looking for room disturbs no mount, so a full disk must not lengthen the pause beyond that between two drops.
-  const bool waits_for_room = is_merge_due && dataservers_merge() && pause.between_merges >= kDropEvery &&
-                              !holders_.has_room_for_pieces(stack.whole.layout);
+  const bool waits_for_room =
+      is_merge_due && pause.between_merges >= kDropEvery && !holders_.has_room_for_pieces(layout);
   if (waits_for_room) {
     pause.reason = kDiskIsFull;
   } else if (is_merge_due) {
-    done = co_await try_merge(&step, std::move(stack));
+    done = co_await try_merge(&step, layout);
     pause.between_merges = std::clamp(2 * pause.between_merges, kFirstMergePause, kLastMergePause);
     pause.next_merge = leading_.loop.now() + pause.between_merges;
     if (!done.ok() && done.code() != ErrorCode::StaleHandle) {
@@ -163,7 +158,7 @@ Task<void> LayerKeeper::work_on(TidyLayer step, LayerStack stack) {
   pause.step = step.step;
   pause.end = pause.next_merge;
   // Dropping the hidden blocks needs no room, and frees all that a merge would have freed.
-  if (!done.ok() && dataservers_merge()) {
+  if (!done.ok()) {
     const Time begun = leading_.loop.now();
     const Result<void> dropped = co_await drop_hidden(step.layer);
     const Time now = leading_.loop.now();
@@ -182,16 +177,8 @@ Task<void> LayerKeeper::work_on(TidyLayer step, LayerStack stack) {
 }
 
 /// The layer gets another inode number, which is put into `step`.
-Task<Result<void>> LayerKeeper::try_merge(TidyLayer* step, LayerStack stack) {
-  const protocol::FileRef& whole = stack.whole;
-  if (!dataservers_merge()) {
-    protocol::FileRef pair{whole.number_of(stack.depth - 1), whole.layout, whole.cuts_of(stack.depth - 1)};
-    MENDFS_CO_TRY(const std::uint64_t end, co_await settler_.extent(pair));
-    pair.below.push_back(whole.below[stack.depth - 1]);
-    MENDFS_CO_TRY_VOID(co_await holders_.check_room_for_copy(std::move(pair), end));
-  } else if (!holders_.has_room_for_pieces(whole.layout)) {
-    co_return Error{ErrorCode::NoSpace, kDiskIsFull};
-  }
+Task<Result<void>> LayerKeeper::try_merge(TidyLayer* step, Layout layout) {
+  if (!holders_.has_room_for_pieces(layout)) co_return Error{ErrorCode::NoSpace, kDiskIsFull};
   if (!may_touch(*step, check_safe().ok())) {
     rare_branch<"merge: a server goes away just before it">();
     co_return Error{ErrorCode::Unavailable, "a server is offline"};
@@ -206,16 +193,11 @@ Task<Result<void>> LayerKeeper::try_merge(TidyLayer* step, LayerStack stack) {
 Task<Result<void>> LayerKeeper::merge(EndMerge layers) {
   MENDFS_CO_TRY(const protocol::Attributes upper, leading_.names.attributes(layers.upper));
   MENDFS_CO_TRY(const std::uint64_t end, co_await settler_.settle(upper));
-  if (dataservers_merge()) {
-    protocol::FileRef pair = protocol::ref_of(upper);
-    pair.below.resize(1);
-    MENDFS_CO_TRY(const protocol::MergeWay way, co_await holders_.choose_way(pair, end));
-    MENDFS_CO_TRY_VOID(co_await holders_.merge(std::move(pair), way));
-    layers.is_upwards = way == protocol::MergeWay::Upwards;
-  } else {
-    std::function<bool()> may_go_on = [this, layout = upper.layout] { return holders_.has_room_to_go_on(layout); };
-    MENDFS_CO_TRY_VOID(co_await mover_.merge(layers, end, std::move(may_go_on)));
-  }
+  protocol::FileRef pair = protocol::ref_of(upper);
+  pair.below.resize(1);
+  MENDFS_CO_TRY(const protocol::MergeWay way, co_await holders_.choose_way(pair, end));
+  MENDFS_CO_TRY_VOID(co_await holders_.merge(std::move(pair), way));
+  layers.is_upwards = way == protocol::MergeWay::Upwards;
   co_return co_await leading_.commit(layers);
 }
 

@@ -11,7 +11,6 @@
 #include "env/future.h"
 #include "metaserver/cluster/leading.h"
 #include "metaserver/commit/restore_gate.h"
-#include "metaserver/migrate/file_mover.h"
 #include "metaserver/migrate/layer_holders.h"
 #include "metaserver/migrate/layer_settler.h"
 #include "metaserver/sessions/session_keeper.h"
@@ -20,9 +19,8 @@ namespace mendfs::metaserver {
 
 class LayerKeeper {
  public:
-  /// Nobody else uses `mover`.
   LayerKeeper(Leading& leading, const RestoreGate& gate, SlotCalls& calls, SessionKeeper& sessions,
-              LayerSettler& settler, FileMover& mover);
+              LayerSettler& settler);
 
  private:
   /// A layer is not worked on again before its pause ends, unless another step becomes due.
@@ -43,8 +41,8 @@ class LayerKeeper {
   bool may_touch(const TidyLayer& next, bool is_all_safe) const;
   bool is_due(const TidyLayer& next);
   std::optional<LayerStack> stack_over(InodeNumber layer);
-  Task<void> work_on(TidyLayer step, LayerStack stack);
-  Task<Result<void>> try_merge(TidyLayer* step, LayerStack stack);
+  Task<void> work_on(TidyLayer step, Layout layout);
+  Task<Result<void>> try_merge(TidyLayer* step, Layout layout);
   Task<Result<void>> merge(EndMerge layers);
   Task<Result<void>> drop_hidden(InodeNumber layer);
 
@@ -52,7 +50,6 @@ class LayerKeeper {
   const RestoreGate& gate_;
   SessionKeeper& sessions_;
   LayerSettler& settler_;
-  FileMover& mover_;
   LayerHolders holders_;
   bool is_merging_ = false;
   std::string retried_reason_;  // why the merge that is under way has failed before

@@ -84,22 +84,6 @@ Task<Result<std::uint64_t>> LayerSettler::settle(protocol::Attributes layer) {
   co_return sizes.front().stored_end;
 }
 
-Task<Result<std::uint64_t>> LayerSettler::extent(protocol::FileRef file) {
-  MENDFS_CO_TRY(const SharedRing ring, leading_.map.state());
-  const Layout layout = file.layout;
-  file.lists = ring->lists->newest();
-  protocol::ExtentsRequest question{.cluster = ring->cluster.cluster, .files = {}};
-  question.files.push_back(std::move(file));
-  MENDFS_CO_TRY(const std::vector<protocol::ExtentsReply> replies,
-                co_await ask_holders(ring, layout, std::move(question), timing::kControlTimeout));
-  std::uint64_t end = 0;
-  for (const protocol::ExtentsReply& reply : replies) {
-    if (reply.sizes.size() != 1) co_return not_settled();
-    end = std::max(end, reply.sizes.front());
-  }
-  co_return end;
-}
-
 Task<Result<void>> LayerSettler::tell(protocol::FileRef file) {
   MENDFS_CO_TRY(const SharedRing ring, leading_.map.state());
   protocol::CutsRequest news{

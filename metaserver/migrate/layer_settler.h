@@ -30,8 +30,6 @@ class LayerSettler {
 
   /// Settles a sealed layer, and answers where the bytes of it and of those below it end. Unavailable: not now.
   Task<Result<std::uint64_t>> settle(protocol::Attributes layer);
-  /// Returns where the bytes of any file end, without settling it.
-  Task<Result<std::uint64_t>> extent(protocol::FileRef file);
   /// Has all holders record the file's layers and their cuts.
   Task<Result<void>> tell(protocol::FileRef file);
   enum class Absent { Fail, AreLeftOut };

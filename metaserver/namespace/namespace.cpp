@@ -5,6 +5,7 @@
 #include "metaserver/namespace/records/state_keys.h"
 #include "metaserver/namespace/records/touched.h"
 #include "metaserver/namespace/tables/inodes.h"
+#include "metaserver/namespace/tables/old_logs.h"
 #include "metaserver/namespace/tables/operations.h"
 #include "metaserver/namespace/tables/saved.h"
 #include "metaserver/namespace/tables/sums.h"
@@ -98,7 +99,7 @@ Result<void> check_epoch(State& state, const Command& command) {
 
 Result<std::string> carry_out(Context& context, const Command::Body& command) {
   MENDFS_TRY(std::string reply, std::visit([&](const auto& body) { return apply_body(context, body); }, command));
-  MENDFS_TRY_VOID(save_for_snapshots(context.state));
+  MENDFS_TRY_VOID(save_for_snapshots(context.state, context.level));
   MENDFS_TRY_VOID(update_sums(context, quotas_for(command)));
   return reply;
 }
@@ -191,7 +192,7 @@ Result<Outcome> Namespace::apply_once(std::uint64_t index, const Command& comman
 
 Result<std::string> Namespace::apply_new(std::uint64_t index, const Command& command) {
   MENDFS_TRY_VOID(check_epoch(state_, command));
-  Context context{state_, paths_, queues_, index, command.time, command.epoch};
+  Context context{state_, paths_, queues_, index, command.time, command.epoch, level_};
   return carry_out(context, command.body);
 }
 
@@ -216,7 +217,7 @@ Result<void> Namespace::rehearse(const Command& command) {
   const AtLevel of_state(level_);
   DirectoryPaths paths;
   WorkQueues queues;
-  Context context{state_, paths, queues, applied_index_ + 1, command.time, command.epoch};
+  Context context{state_, paths, queues, applied_index_ + 1, command.time, command.epoch, level_};
   const Result<std::string> reply = carry_out(context, command.body);
   state_.discard();
   if (!reply.ok()) return reply.error();
@@ -228,7 +229,7 @@ void Namespace::skip(std::uint64_t index, bool is_start) {
   applied_index_ = index;
   if (!is_start) return;
   // A start may end before its epoch begins. What a power cut took had numbers from the first one on.
-  if (level_ >= 18) {
+  if (!old_logs::overwrites_start_index(level_)) {
     const Result<std::optional<std::string>> first = state_.get(keys::start_index());
     // The epoch meets the same damage, and reports it.
     if (!first.ok() || first->has_value()) return;

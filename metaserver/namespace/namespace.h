@@ -208,8 +208,10 @@ class Namespace {
   /// How a file with this layout is kept, or how a directory with it is set.
   Result<Redundancy> setting_of(const Layout& layout);
   Result<std::vector<PoolRecord>> pools();
-  /// Nothing until CountInodes has passed all inodes.
-  Result<std::optional<RingUse>> ring_use(RingNumber ring);
+  /// Returns true once CountInodes has passed all inodes. A leader does not serve before that.
+  Result<bool> are_inodes_counted();
+  /// Requires: are_inodes_counted().
+  Result<RingUse> ring_use(RingNumber ring);
   Result<std::shared_ptr<const HolderTable>> lists();
   /// Dataservers that are being emptied.
   Result<std::map<Slot, LeavingRecord>> leaving();
@@ -240,7 +242,8 @@ class Namespace {
 
   // Sums, quotas and the trash (folder_reads.cpp).
   Result<InodeRecord> record(InodeNumber inode);
-  /// Until then the sums lack something, and no quota or trash can be set.
+  /// Returns true once CountNames has passed all names, so that the sums are complete. A leader does not serve before
+  /// that.
   Result<bool> are_names_counted();
   /// Also of kTrashedFiles and the two like it.
   Result<FolderRecord> folder(InodeNumber directory);

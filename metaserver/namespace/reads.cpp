@@ -10,6 +10,7 @@
 #include "metaserver/namespace/records/state_keys.h"
 #include "metaserver/namespace/tables/dentries.h"
 #include "metaserver/namespace/tables/inodes.h"
+#include "metaserver/namespace/tables/old_logs.h"
 #include "metaserver/namespace/tables/pools.h"
 #include "metaserver/namespace/tables/ring_use.h"
 #include "metaserver/namespace/tables/rings.h"
@@ -157,7 +158,7 @@ Result<AcceptedLoss> Namespace::accepted_loss() {
 Result<RestoreRecord> Namespace::last_restore() {
   MENDFS_TRY(const std::optional<RestoreRecord> logged, state_.get_record<RestoreRecord>(keys::last_restore()));
   if (logged) return *logged;
-  // Below level 18 it has no record of its own.
+  // A restore from before level 18 has left no record of its own.
   MENDFS_TRY(const AcceptedLoss loss, accepted_loss());
   if (loss.epoch == 0) return RestoreRecord();
   MENDFS_TRY(const CensusRecord record, census());
@@ -227,12 +228,9 @@ Result<Redundancy> Namespace::setting_of(const Layout& layout) {
 
 Result<std::vector<PoolRecord>> Namespace::pools() { return load_pools(state_); }
 
-Result<std::optional<RingUse>> Namespace::ring_use(RingNumber ring) {
-  MENDFS_TRY(const bool are_counted, are_inodes_counted(state_));
-  if (!are_counted) return std::optional<RingUse>();
-  MENDFS_TRY(const RingUse use, load_ring_use(state_, ring));
-  return std::optional(use);
-}
+Result<bool> Namespace::are_inodes_counted() { return metaserver::are_inodes_counted(state_); }
+
+Result<RingUse> Namespace::ring_use(RingNumber ring) { return load_ring_use(state_, ring); }
 
 Result<std::shared_ptr<const HolderTable>> Namespace::lists() {
   if (!lists_) {
@@ -379,9 +377,10 @@ Result<std::vector<PendingCuts>> Namespace::queued_files(char queue, InodeNumber
     std::vector<protocol::CutRecord> before;
     // Whoever still writes to a layer of the file must not get past its cut.
     if (!record.attributes.below.empty()) before = protocol::records_of(protocol::ref_of(record.attributes));
-    // Below level 18 a restore notes a top before it has its cuts. A later restore would take these for truncates.
+    // If the note of a restored top lacks its cuts, a later restore takes these for truncates.
     std::optional<protocol::FileRef>& news = record.layering.news;
-    if (level_ < 18 && news && news->owner != 0 && !news->below.empty() && news->cuts.number() == 0) {
+    if (old_logs::notes_top_without_cuts(level_) && news && news->owner != 0 && !news->below.empty() &&
+        news->cuts.number() == 0) {
       const Result<InodeRecord> owner = load_inode(state_, news->owner);
       if (owner.code() == ErrorCode::Busy) continue;
       if (owner.ok() && owner->attributes.data() == news->inode && owner->attributes.cuts.number() > 0 &&

@@ -10,6 +10,7 @@
 #include "metaserver/namespace/records/state_keys.h"
 #include "metaserver/namespace/tables/dentries.h"
 #include "metaserver/namespace/tables/inodes.h"
+#include "metaserver/namespace/tables/old_logs.h"
 #include "metaserver/namespace/tables/operations.h"
 
 namespace mendfs::metaserver {
@@ -42,11 +43,12 @@ Result<std::vector<ShareRecord>> load_shares(State& state) {
 }
 
 /// An access key has none of the signs that end it in the field Authorization.
-Result<void> check_key_signs(const UserRecord& user) {
-  const bool have_sizes = user.access_key.size() >= access_key_size_min() &&
-                          user.secret_key.size() >= secret_key_size_min() &&
+Result<void> check_key_signs(const UserRecord& user, Level level) {
+  const bool is_old = old_logs::allows_only_alphanumeric_keys(level);
+  const bool have_sizes = user.access_key.size() >= (is_old ? kOldUserKeySizeMin : kAccessKeySizeMin) &&
+                          user.secret_key.size() >= (is_old ? kOldUserKeySizeMin : kSecretKeySizeMin) &&
                           std::max(user.access_key.size(), user.secret_key.size()) <= kUserKeySizeMax;
-  if (level_in_use() < 18) {
+  if (is_old) {
     if (have_sizes && is_made_of(user.access_key + user.secret_key, "")) return {};
     return Error{ErrorCode::InvalidArgument, "an access key and a secret have 16 to 128 letters and digits"};
   }
@@ -72,11 +74,11 @@ Result<void> check_user_buckets(const UserRecord& user) {
   return Error{ErrorCode::InvalidArgument, "a user can be limited to 32 buckets, whose names have 512 bytes together"};
 }
 
-Result<void> check_user_keys(const UserRecord& user, const std::vector<UserRecord>& all) {
-  MENDFS_TRY_VOID(check_key_signs(user));
+Result<void> check_user_keys(const UserRecord& user, const std::vector<UserRecord>& all, Level level) {
+  MENDFS_TRY_VOID(check_key_signs(user, level));
   // Who has chosen an access key may keep it with a new secret.
   const auto takes_it = [&](const UserRecord& one) {
-    return one.access_key == user.access_key && (one.name != user.name || level_in_use() < 18);
+    return one.access_key == user.access_key && (one.name != user.name || old_logs::refuses_own_access_key(level));
   };
   if (std::any_of(all.begin(), all.end(), takes_it)) return Error{ErrorCode::Exists, "this access key is in use"};
   return {};
@@ -139,7 +141,7 @@ Result<void> move_in(Context& context, UserRecord& user) {
 Result<UserRecord> new_user(Context& context, UserRecord user, const std::vector<UserRecord>& all) {
   if (all.size() >= kUserCountMax) return Error{ErrorCode::NoSpace, "a filesystem has at most 2000 users"};
   if (user.groups.size() > kUserGroupCountMax) return Error{ErrorCode::InvalidArgument, "a user has at most 32 groups"};
-  MENDFS_TRY_VOID(check_user_keys(user, all));
+  MENDFS_TRY_VOID(check_user_keys(user, all, context.level));
   MENDFS_TRY_VOID(check_user_buckets(user));
   MENDFS_TRY_VOID(move_in(context, user));
   return user;
@@ -186,7 +188,7 @@ Body apply_body(Context& context, const ChangeUser& command) {
   if (adds) {
     MENDFS_TRY(user, new_user(context, command.user, all));
   } else {
-    MENDFS_TRY_VOID(check_user_keys(command.user, all));
+    MENDFS_TRY_VOID(check_user_keys(command.user, all, context.level));
     user->access_key = command.user.access_key;
     user->secret_key = command.user.secret_key;
   }

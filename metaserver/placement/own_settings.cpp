@@ -54,8 +54,6 @@ Task<Result<answers::OwnSettingsPage>> list_own_settings(Leading& leading, Inode
   Namespace& names = leading.names;
   MENDFS_CO_TRY(const std::optional<ClusterRecord> cluster, names.cluster());
   if (!cluster) co_return Error{ErrorCode::NotFound, "there is no filesystem yet: the first mount makes it"};
-  MENDFS_CO_TRY(const bool are_counted, names.are_names_counted());
-  if (!are_counted) co_return Error{ErrorCode::Busy, "the files are still being counted: try again in a minute"};
   const auto read_page = [&]() -> Result<std::vector<InodeNumber>> {
     if (after < kRootInode) return std::vector<InodeNumber>(1, kRootInode);
     return names.directories(after, page_size(kFoldersComparedAtOnce));
@@ -83,8 +81,8 @@ Result<std::uint64_t> count_single_copy_folders(Namespace& names) {
   std::uint64_t count = 0;
   for (const RingRecord& ring : rings) {
     if (ring.copy_count != 1) continue;
-    MENDFS_TRY(const std::optional<RingUse> use, names.ring_use(ring.number));
-    if (use) count += use->directories;
+    MENDFS_TRY(const RingUse use, names.ring_use(ring.number));
+    count += use.directories;
   }
   return count;
 }

@@ -3,7 +3,6 @@
 #include <optional>
 #include <utility>
 
-#include "base/page_size.h"
 #include "env/future.h"
 
 namespace mendfs::metaserver {
@@ -11,7 +10,6 @@ namespace {
 
 /// Twice for each heartbeat: a small disk fills within seconds.
 constexpr auto kPoolsLookEvery = std::chrono::milliseconds(500);
-constexpr std::uint32_t kInodesCountedAtOnce = 1024;
 
 }  // namespace
 
@@ -24,27 +22,10 @@ PoolKeeper::PoolKeeper(Leading& leading, Heartbeats& heartbeats, Mutex& copies_m
 
 Task<Result<Progress>> PoolKeeper::step() {
   Progress progress;
-  // Counting may take minutes, and new files need their rings meanwhile.
-  const Time end = leading_.loop.now() + kPoolsLookEvery;
-  do {
-    progress = {};
-    progress.add(co_await count_inodes());
-  } while (progress.has_more && leading_.loop.now() < end);
   // The runner would back off after an error, but a small disk fills within seconds.
   const Result<void> decided = co_await decide();
   if (!decided.ok()) progress.add(decided.error());
   co_return progress;
-}
-
-/// A filesystem of level 16 needs that once. Answers whether there may be more to count.
-Task<Result<bool>> PoolKeeper::count_inodes() {
-  MENDFS_CO_TRY(const SharedRing ring, leading_.map.state());
-  MENDFS_CO_TRY(const std::optional<RingUse> use, leading_.names.ring_use(ring->cluster.ring));
-  if (use || leading_.read_only.is_on()) co_return false;
-  Command::Body body = CountInodes{.count_max = page_size(kInodesCountedAtOnce)};
-  MENDFS_CO_TRY_VOID(co_await leading_.commit(std::move(body)));
-  co_await turn_for_long(leading_.loop);
-  co_return true;
 }
 
 Task<Result<void>> PoolKeeper::decide() {

@@ -23,7 +23,6 @@ class PoolKeeper {
 
  private:
   Task<Result<Progress>> step();
-  Task<Result<bool>> count_inodes();
   Task<Result<void>> decide();
   Task<Result<void>> grow(Redundancy setting);
   Task<Result<void>> carry_out(Command::Body command);

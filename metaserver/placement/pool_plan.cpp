@@ -57,7 +57,7 @@ PoolDesign design_of(const Redundancy& setting, const PoolState& state, const Po
     for (const PoolRecord::Ring& ring : pool->rings) weights[ring.number] = ring.weight;
   for (const auto& [record, use] : state.rings) {
     if (!record.takes_files() || record.setting() != setting) continue;
-    const bool is_empty = use && use->files == 0;
+    const bool is_empty = use.files == 0;
     const bool was_left_out = is_empty && pool != nullptr && !weights.contains(record.number);
     if (was_left_out || (is_empty && has_stranded_range(record.number, ground))) continue;
     design.consider(record.number, weights[record.number], is_empty);
@@ -165,8 +165,7 @@ std::vector<std::uint64_t> digest_of(const PoolState& state, const PoolGround& g
     const double scale = disks.capped(slot, 1);
     digest.push_back(steps(std::min(disks.free(slot) / scale, disks.size(slot) * kPartInFineSteps)));
   }
-  for (const auto& [record, use] : state.rings)
-    digest.insert(digest.end(), {use && use->files == 0, use && use->directories == 0});
+  for (const auto& [record, use] : state.rings) digest.insert(digest.end(), {use.files == 0, use.directories == 0});
   return digest;
 }
 
@@ -194,7 +193,7 @@ Result<PoolState> PoolState::read(Namespace& names) {
   MENDFS_TRY(std::vector<RingRecord> records, names.rings());
   state.rings.reserve(records.size());
   for (RingRecord& record : records) {
-    MENDFS_TRY(const std::optional<RingUse> use, names.ring_use(record.number));
+    MENDFS_TRY(const RingUse use, names.ring_use(record.number));
     state.rings.push_back({std::move(record), use});
   }
   MENDFS_TRY(state.pools, names.pools());
@@ -211,8 +210,7 @@ const PoolRecord* PoolState::pool_of(const Redundancy& setting) const {
 std::vector<Redundancy> PoolState::settings() const {
   std::vector<Redundancy> found;
   for (const auto& [record, use] : rings) {
-    const bool is_set = use ? use->directories > 0 : record.takes_files();
-    if (is_set && !std::ranges::contains(found, record.setting())) found.push_back(record.setting());
+    if (use.directories > 0 && !std::ranges::contains(found, record.setting())) found.push_back(record.setting());
   }
   return found;
 }
@@ -294,7 +292,7 @@ std::vector<Command::Body> PoolPlan::next(const PoolState& state, const RingStat
         commands.emplace_back(std::move(pool));
     }
     for (const PoolRecord& pool : state.pools)
-      if (state.is_counted() && !std::ranges::contains(settings, pool.setting))
+      if (!std::ranges::contains(settings, pool.setting))
         commands.emplace_back(SetPool{.setting = pool.setting, .kept = {}, .added = {}});
     settled_ = commands.empty() ? std::move(digest) : std::vector<std::uint64_t>();
   }
@@ -317,7 +315,7 @@ EndRings PoolPlan::find_ends(const PoolState& state, const PoolGround& ground, T
   EndRings ends;
   std::map<RingNumber, Time> unused;
   for (const auto& [record, use] : state.rings) {
-    if (record.has_ended || !use || use->files > 0) continue;
+    if (record.has_ended || use.files > 0) continue;
     // A newer checkpoint may know files in it that store no byte. Its restore would take them for deleted.
     if (record.number >> kEpochShift < state.restored_in) continue;
     const PoolRecord* const pool = state.pool_of(record.setting());

@@ -16,18 +16,18 @@ namespace mendfs::metaserver {
 struct PoolState {
   struct Ring {
     RingRecord record;
-    std::optional<RingUse> use;  // nothing: the inodes are not counted yet
+    RingUse use;
   };
   std::vector<Ring> rings;
   std::vector<PoolRecord> pools;
   /// The last epoch in which old metadata was accepted. Rings of earlier ones may have files that are not counted.
   std::uint64_t restored_in = 0;
 
+  /// Requires: Namespace::are_inodes_counted().
   static Result<PoolState> read(Namespace& names);
-  bool is_counted() const { return rings.empty() || rings.front().use.has_value(); }
   /// Returns nullptr if the setting has no pool.
   const PoolRecord* pool_of(const Redundancy& setting) const;
-  /// Returns the settings that directories have, or may have.
+  /// Returns the settings that directories have.
   std::vector<Redundancy> settings() const;
 };
 

@@ -86,8 +86,6 @@ Task<Result<StorageSetting>> RedundancyKeeper::set(InodeNumber folder, Wanted wa
     co_return wrong("a file is kept as its folder says: set the folder, and its files are migrated");
   MENDFS_CO_TRY(const SharedRing ring, leading_.map.state());
   MENDFS_CO_TRY(const StorageSetting next, check(present, wanted, servers_for_new_rings(*ring).size()));
-  if ((next.stripe_blocks > 1 || !next.audit) && leading_.names.level() < 18)
-    co_return Error{ErrorCode::NotSupported, "the stripe and the audit can be set only after `mend upgrade finish`"};
   // Logging the present settings again would lower the files that have more copies than the folder. An administrator
   // who has named only the audit has not asked for that.
   const bool names_layout = wanted.copy_count || wanted.write_min || wanted.block_size || wanted.stripe_size;

@@ -456,10 +456,7 @@ Task<Result<void>> NewerData::take_places(const Files* files) {
     CutList cuts = without_seal(now.cuts);
     if (!file.now.is_deleted && !file.is_only_in_snapshots && (file.is_moved() || cuts.number() > old.cuts.number()))
       change.data = {.inode = old.inode, .cuts = std::move(cuts), .size = file.now.least_size};
-    std::optional<TakeData> behind;
-    if (leading_.names.level() < 18) behind = std::exchange(change.data, std::nullopt);
     changes.emplace_back(std::move(change));
-    if (behind) changes.emplace_back(std::move(*behind));
     if (changes.size() >= kLoggedAtOnce) MENDFS_CO_TRY_VOID(co_await submit_all(std::exchange(changes, {})));
   }
   co_return co_await submit_all(std::move(changes));

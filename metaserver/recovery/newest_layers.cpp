@@ -6,7 +6,6 @@
 #include <vector>
 
 #include "base/rare.h"
-#include "base/release.h"
 
 namespace mendfs::metaserver {
 
@@ -61,20 +60,10 @@ std::optional<Cut> last_truncate(const CutList& list) {
   return last == cuts.rend() ? std::nullopt : std::optional(*last);
 }
 
-/// Returns true if a merge into `layer` of `old` has made this cut since.
-bool is_cut_of_merge(const Cut& cut, const protocol::Attributes& old, InodeNumber layer) {
-  if (std::ranges::count(old.below, cut.size, &Layer::limit) == 0) return false;
-  // A truncate to that very size has a record of its own.
-  if (level_in_use() >= 18) return true;
-  // Only its number tells. Each merge takes one for a seal and one for its cut, and a truncate comes after those.
-  std::uint64_t highest = old.cuts.number();
-  std::uint64_t merge_count = 0;
-  for (const Layer& each : old.below) {
-    highest = std::max(highest, each.cuts.number());
-    ++merge_count;
-    if (each.number == layer) break;
-  }
-  return cut.number <= highest + 2 * merge_count;
+/// Returns true if a merge of the layers of `old` has made this cut since. A merge cuts at the limit of a layer, and a
+/// truncate to that very size has a record of its own.
+bool is_cut_of_merge(const Cut& cut, const protocol::Attributes& old) {
+  return std::ranges::contains(old.below, cut.size, &Layer::limit);
 }
 
 /// A restore that finds a sealed top gives its cuts to the new one, which is not cut by them. If `old` knows that
@@ -83,7 +72,7 @@ bool is_handed_down(const Cut& cut, const protocol::Attributes& old, const proto
   for (const Layer& layer : now.below) {
     if (layer.limit <= cut.size) break;
     const auto before = std::ranges::find(old.below, layer.number, &Layer::number);
-    if (before != old.below.end() && (before->cuts.number() >= cut.number || is_cut_of_merge(cut, old, layer.number)) &&
+    if (before != old.below.end() && (before->cuts.number() >= cut.number || is_cut_of_merge(cut, old)) &&
         std::ranges::contains(layer.cuts.cuts(), cut))
       return true;
   }

@@ -5,6 +5,7 @@
 
 #include "metaserver/group/restore.h"
 #include "metaserver/group/way_back.h"
+#include "metaserver/recovery/counting.h"
 #include "metaserver/recovery/live_leader.h"
 #include "metaserver/recovery/newer_data.h"
 #include "protocol/common/timing.h"
@@ -91,13 +92,13 @@ Task<Result<void>> Restorer::take_newer_data(Waiting waiting) {
     waiting("a dataserver that does not answer may still take writes");
     co_await sleep_for(leading_.loop, timing::kFenceWait);
   }
-  NewerData newer_data(leading_, calls_, std::move(waiting), leadership_.absent());
+  NewerData newer_data(leading_, calls_, waiting, leadership_.absent());
   MENDFS_CO_TRY_VOID(co_await newer_data.take());
-  if (leading_.names.level() >= EndRestore::kSince) {
-    MENDFS_CO_TRY(const bool has_dropped, co_await has_dropped_hold(leading_.env, leading_.names));
-    Command::Body body = EndRestore{has_dropped};
-    MENDFS_CO_TRY_VOID(co_await leading_.commit_durable(std::move(body)));
-  }
+  MENDFS_CO_TRY(const bool has_dropped, co_await has_dropped_hold(leading_.env, leading_.names));
+  Command::Body body = EndRestore{has_dropped};
+  MENDFS_CO_TRY_VOID(co_await leading_.commit_durable(std::move(body)));
+  // The checkpoint may be uncounted, and only the counts tell which pools are needed.
+  MENDFS_CO_TRY_VOID(co_await finish_counting(leading_, std::move(waiting)));
   const Result<void> replaced = co_await replace_ended_pools();
   // A failure here does not stop the restore: existing files can be served, and the PoolKeeper tries again.
   if (!replaced.ok())
@@ -110,7 +111,7 @@ Task<Result<void>> Restorer::replace_ended_pools() {
   const Mutex::Lock lock = co_await copies_mutex_.lock();
   MENDFS_CO_TRY(const PoolState state, PoolState::read(leading_.names));
   for (const auto& ring : state.rings) {
-    const bool is_named = !ring.use || ring.use->directories > 0;
+    const bool is_named = ring.use.directories > 0;
     if (!ring.record.has_ended || !is_named || state.pool_of(ring.record.setting()) != nullptr) continue;
     MENDFS_CO_TRY_VOID(co_await until_all_are_called());
     MENDFS_CO_TRY_VOID(co_await pools_.ensure_pool(ring.record.setting()));

@@ -66,7 +66,7 @@ Task<Result<rpc::Value>> RescueCopier::needs_copy(std::vector<rpc::Value> parame
 
 Task<Result<Progress>> RescueCopier::step() {
   MENDFS_CO_TRY(const SharedRing ring, leading_.map.state());
-  if (!ring || leading_.names.level() < protocol::kRescueSince) co_return Progress();
+  if (!ring) co_return Progress();
   if (!begun_) begun_ = current_at_ = leading_.loop.now();
   if (const Result<DiskSpace> own = leading_.env.disk.space(); own.ok()) own_disk_id_ = own->id;
   const auto on_listed = [this] {
@@ -180,7 +180,7 @@ bool RescueCopier::may_leave(Slot slot) const {
 
 std::string RescueCopier::why_to_stay(Slot slot) const {
   const Result<SharedRing> ring = leading_.map.state();
-  if (!ring.ok() || leading_.names.level() < protocol::kRescueSince) return {};
+  if (!ring.ok()) return {};
   const auto found = senders_.find(slot);
   if (found == senders_.end() || !found->second.was_listed()) {
     const bool is_silent = !answers(slot) && begun_ && leading_.loop.now() >= *begun_ + kFirstAnswerAwaited;
@@ -256,7 +256,7 @@ std::uint64_t RescueCopier::given_up_below(const std::vector<protocol::RescueCop
 }
 
 std::optional<answers::RescueStatus> RescueCopier::status() const {
-  if (leading_.map.watch() == nullptr || leading_.names.level() < protocol::kRescueSince) return std::nullopt;
+  if (leading_.map.watch() == nullptr) return std::nullopt;
   answers::RescueStatus status;
   bool is_safe = false;
   Time newest = begun_ ? current_at_ : leading_.loop.now();

@@ -1,5 +1,5 @@
 // Has up to three dataservers keep a rescue copy of the metadata (docs/decisions/0039-rescue-copies.md). No client
-// waits for it. It rests while the leader is read-only, and below level 18. Loop thread only.
+// waits for it. It rests while the leader is read-only. Loop thread only.
 #pragma once
 
 #include <map>
@@ -24,7 +24,7 @@ class RescueCopier {
 
   void add_to(rpc::MethodTable& methods);
 
-  /// Nothing below level 18, or without a filesystem.
+  /// Returns nothing if there is no filesystem.
   std::optional<answers::RescueStatus> status() const;
   /// The newest sound copy that is kept for changes which this metadata lacks.
   std::optional<protocol::RescueCopy> newest_undone() const;

@@ -28,11 +28,8 @@ Task<Result<typename Request::Reply>> ask_about_conversion(Env* env, std::string
                                                      env->loop.now() + timing::kHeartbeatTimeout);
 }
 
-Participant server_without_reply(const char* kind, std::string address, const Error& error) {
-  return {.kind = kind,
-          .name = std::move(address),
-          .answers = error.reason == Reason::NoSuchMethod,
-          .trouble = error.message};
+Participant missing_server(const char* kind, std::string address, const Error& error) {
+  return {.kind = kind, .name = std::move(address), .answers = false, .trouble = error.message};
 }
 
 Result<ConversionWaiver> read_waiver(const std::vector<rpc::Value>& parameters) {
@@ -133,9 +130,17 @@ Task<Result<ConversionState>> Conversion::survey() {
 
 Task<Participant> Conversion::ask_metaserver(std::string address, std::set<SessionId>* callers) {
   Result<protocol::MetaserverConversionReply> reply = callers_.report();
-  if (address != leading_.incarnation.self)
+  if (address != leading_.incarnation.self) {
+    // An earlier release that does not serve turns unknown methods away as if it were starting. It does introduce
+    // itself, so it cannot be mistaken for a missing server and be given up.
+    const Result<raft::Introduction> met =
+        co_await ask_about_conversion(&leading_.env, address, raft::IntroduceRequest());
+    if (!met.ok()) co_return missing_server("metaserver", std::move(address), met.error());
+    if (met->release.newest < kPromisedLevel)
+      co_return Participant{.kind = "metaserver", .name = std::move(address), .release = met->release};
     reply = co_await ask_about_conversion(&leading_.env, address, protocol::MetaserverConversionRequest());
-  if (!reply.ok()) co_return server_without_reply("metaserver", std::move(address), reply.error());
+  }
+  if (!reply.ok()) co_return missing_server("metaserver", std::move(address), reply.error());
   callers->insert(reply->callers.begin(), reply->callers.end());
   co_return Participant{.kind = "metaserver", .name = std::move(address), .release = reply->release};
 }
@@ -148,7 +153,9 @@ Task<Participant> Conversion::ask_dataserver(Slot slot, SharedRing ring, bool* i
       co_await ask_about_conversion(&leading_.env, address, request);
   if (!reply.ok()) {
     if (is_waiting_) leading_.map.watch()->missed(slot, reply.error(), leading_.loop.now());
-    co_return server_without_reply("dataserver", address, reply.error());
+    // An earlier release lacks the method. The code has to tell that, because the faults of 1.0.0 name no reason.
+    if (reply.code() == ErrorCode::NotFound) co_return Participant{.kind = "dataserver", .name = address};
+    co_return missing_server("dataserver", address, reply.error());
   }
   if (is_waiting_) leading_.map.watch()->heard(slot, reply->state, leading_.loop.now());
   *is_converted = *is_converted || reply->is_converted;

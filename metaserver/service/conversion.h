@@ -1,6 +1,6 @@
-// Holds a new leader back until a filesystem of an earlier release may be converted (docs/decisions/0045-conversion.md).
-// The leader logs no command meanwhile, so the earlier release can still be started. The BeginEpoch that follows raises
-// the level, and is the conversion's commit point. Loop thread only.
+// Holds a new leader back until a filesystem of an earlier release may be converted
+// (docs/decisions/0045-conversion.md). The leader logs no command meanwhile, so the earlier release can still be
+// started. The BeginEpoch that follows raises the level, and is the conversion's commit point. Loop thread only.
 #pragma once
 
 #include <functional>

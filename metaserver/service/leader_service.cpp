@@ -28,6 +28,7 @@
 #include "metaserver/migrate/follower.h"
 #include "metaserver/migrate/layer_keeper.h"
 #include "metaserver/placement/holder_keeper.h"
+#include "metaserver/recovery/counting.h"
 #include "metaserver/recovery/leadership.h"
 #include "metaserver/recovery/restorer.h"
 #include "metaserver/rescue/rescue_copier.h"
@@ -77,8 +78,7 @@ struct LeaderService::Parts {
         follower(leading, gate, held, space, sessions, redundancy, lowerings, mover),
         moves(leading, lowerings, follower),
         settler(leading, calls),
-        merger(leading, cuts, sessions),
-        layers(leading, gate, calls, sessions, settler, merger),
+        layers(leading, gate, calls, sessions, settler),
         clones(leading, settler),
         snapshots(leading, gate, clock, sessions, delegations, settler),
         scheduler(leading, clock, snapshots),
@@ -159,7 +159,6 @@ struct LeaderService::Parts {
   Follower follower;
   MoveGate moves;
   LayerSettler settler;
-  FileMover merger;
   LayerKeeper layers;
   CloneGate clones;
   SnapshotKeeper snapshots;
@@ -224,15 +223,10 @@ LeaderService::~LeaderService() {
 }
 
 Task<void> LeaderService::begin() {
-  Result<void> begun = co_await parts_->conversion.until_ready([this](std::string reason) { waits_for_ = std::move(reason); });
+  Result<void> begun = co_await parts_->conversion.until_ready(reporter_of_waits());
   waits_for_ = kOwnWork;
-  if (begun.ok()) begun = co_await begin_epoch();
-  // Another member was asked to lead, and may not do it.
-  while (begun.code() == ErrorCode::Unavailable && !member_.failure()) {
-    co_await sleep_for(env_.loop, timing::kLeadAgainAfter);
-    begun = co_await begin_epoch();
-  }
-  if (begun.ok() && parts_->leadership.is_leading()) begun = co_await parts_->sessions.end_sessions_of_earlier_releases();
+  if (begun.ok()) begun = co_await repeat_while_unavailable(&LeaderService::begin_epoch);
+  if (begun.ok()) begun = co_await repeat_while_unavailable(&LeaderService::finish_conversion);
   if (begun.ok()) {
     is_serving_ = true;
     env_.log.info("the metaserver serves address={} epoch={} index={}", options_.self,
@@ -248,6 +242,27 @@ Task<void> LeaderService::begin() {
   } else {
     member_.fail(begun.error());
   }
+}
+
+std::function<void(std::string)> LeaderService::reporter_of_waits() {
+  return [this](std::string reason) { waits_for_ = std::move(reason); };
+}
+
+/// A leader logs nothing while it asks another member to lead, and that member may never take over.
+Task<Result<void>> LeaderService::repeat_while_unavailable(StartStep step) {
+  for (;;) {
+    Result<void> done = co_await (this->*step)();
+    if (done.code() != ErrorCode::Unavailable || member_.failure()) co_return done;
+    co_await sleep_for(env_.loop, timing::kLeadAgainAfter);
+  }
+}
+
+/// Does the work that follows the conversion's commit point. Each leader looks for it, because the previous one may
+/// have ended midway.
+Task<Result<void>> LeaderService::finish_conversion() {
+  // Metadata that is older than the data does not lead, and may fence nobody.
+  if (parts_->leadership.is_leading()) MENDFS_CO_TRY_VOID(co_await parts_->sessions.end_sessions_of_earlier_releases());
+  co_return co_await finish_counting(parts_->leading, reporter_of_waits());
 }
 
 /// Nothing is served before the new epoch is on the device: inode numbers are made of it.
@@ -282,7 +297,7 @@ Task<Result<void>> LeaderService::begin_epoch() {
     parts_->holders.start(options_.plan);
     return {};
   });
-  Restorer::Waiting waiting = [this](std::string reason) { waits_for_ = std::move(reason); };
+  Restorer::Waiting waiting = reporter_of_waits();
   if (member_.restored_over() > 0) co_return co_await parts_->restorer.restore(options_.place, std::move(waiting));
   MENDFS_CO_TRY(const RestoreRecord last_restore, parts_->leading.names.last_restore());
   if (last_restore.is_unfinished)

@@ -71,8 +71,14 @@ class LeaderService {
   /// One that waits for its answer.
   struct Question;
 
+  using StartStep = Task<Result<void>> (LeaderService::*)();
+
   Task<void> begin();
+  /// Returns a callback that sets waits_for().
+  std::function<void(std::string)> reporter_of_waits();
+  Task<Result<void>> repeat_while_unavailable(StartStep step);
   Task<Result<void>> begin_epoch();
+  Task<Result<void>> finish_conversion();
   Task<std::string> submit(std::string packed);
   static Task<void> run(const rpc::MethodTable* methods, rpc::Call call, Promise<Result<std::string>> answer);
 

@@ -156,7 +156,7 @@ Result<void> MetaServer::Parts::begin_to_lead() {
                                          .place = options.place,
                                          .methods_of_all = methods_of_all,
                                          .old_callers = old_callers,
-                                         .save_checkpoint = [this] { return checkpoints->make(); },
+                                         .save_checkpoint = [this] { return checkpoints->make_detached(); },
                                          .on_serving = [this] { member->changed().notify_all(); }};
   service_options.keep_left_open = options.keep_left_open;
   service_options.redundancy = {.block_size = options.block_size,
@@ -240,7 +240,7 @@ Task<HttpReply> MetaServer::Parts::on_guest(HttpRequest request, Rights rights) 
   // A leader tells of all its methods.
   const bool is_of_all = methods_of_all.has(call->method) && !(is_serving() && call->method.starts_with("system."));
   if (!is_of_all && !is_serving() && (is_stopping || !service || !service->answers_early(call->method))) {
-    if (member->names().level() < kPromisedLevel) old_callers.hear(*call);
+    if (!member->failure() && member->names().level() < kPromisedLevel) old_callers.hear(*call);
     co_return turn_away();
   }
   if (is_of_all) {

@@ -190,7 +190,6 @@ SnapshotAnswers::Answer SnapshotAnswers::handle(Subject& subject, folder_op::Hol
 }
 
 SnapshotAnswers::Answer SnapshotAnswers::handle(Subject& subject, folder_op::ScheduleHeldSnapshots set) {
-  // A caller that has not learned the level has left the hold out.
   MENDFS_CO_TRY_VOID(check_hold_length(set.schedule.hold));
   const folder_op::ScheduleSnapshots same{set.schedule};
   co_return co_await handle(subject, same);

@@ -290,10 +290,6 @@ Task<Result<void>> TrashEditor::restore_version(Subject& subject, protocol::Tras
   } else {
     MENDFS_CO_TRY(const std::optional<TrashRecord> entry, subject.names().trash_entry(version.id));
     if (entry && entry->name != subject.path().back()) command.name = subject.path().back();
-    if (!command.name.empty() && subject.names().level() < 18)
-      co_return Error{ErrorCode::NotSupported,
-                      "an editor has left this version with a ~ behind its name. Until `mend upgrade finish`, restore "
-                      "it by that name"};
     if (entry) MENDFS_CO_TRY_VOID(co_await lowerings_.protect(base, entry->inode));
   }
   command.into = base;

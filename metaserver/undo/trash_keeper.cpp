@@ -17,7 +17,6 @@ namespace {
 constexpr auto kTrashLookEvery = std::chrono::milliseconds(250);
 /// A batch is kept small, because other requests wait while it is handled.
 constexpr std::size_t kDroppedAtOnce = 128;
-constexpr std::uint32_t kNamesCountedAtOnce = 512;
 /// The space of a dropped file is counted on for so long: a renewal of each session, and a heartbeat. It does not come
 /// while the file is open, so a write that waits must not depend on it.
 constexpr auto kFreedWithin = std::chrono::seconds(15);
@@ -68,8 +67,8 @@ bool TrashKeeper::is_purging_for(Slot slot) const {
 
 /// A write may wait for make_room(), so the error of another piece neither skips it nor delays it.
 Task<Result<Progress>> TrashKeeper::step() {
-  static constexpr std::array kPieces{&TrashKeeper::count_names, &TrashKeeper::update_shares, &TrashKeeper::make_room,
-                                      &TrashKeeper::expire, &TrashKeeper::limit_count};
+  static constexpr std::array kPieces{&TrashKeeper::update_shares, &TrashKeeper::make_room, &TrashKeeper::expire,
+                                      &TrashKeeper::limit_count};
   Progress progress;
   for (const auto piece : kPieces) {
     MENDFS_CO_TRY_VOID(leading_.read_only.check());
@@ -79,15 +78,6 @@ Task<Result<Progress>> TrashKeeper::step() {
 }
 
 Task<Result<bool>> TrashKeeper::update_shares() { return shares_.update(leading_.loop.now()); }
-
-/// A filesystem of level 16 has no trash until its names are counted.
-Task<Result<bool>> TrashKeeper::count_names() {
-  MENDFS_CO_TRY(const bool are_counted, leading_.names.are_names_counted());
-  if (are_counted) co_return false;
-  Command::Body body = CountNames{.count_max = page_size(kNamesCountedAtOnce)};
-  MENDFS_CO_TRY_VOID(co_await leading_.commit(std::move(body)));
-  co_return true;
-}
 
 Task<Result<void>> TrashKeeper::drop(DropTrash command) {
   Command::Body body = std::move(command);

@@ -52,7 +52,6 @@ class TrashKeeper {
 
   Task<Result<Progress>> step();
   // Each does one piece of a step, and answers whether there may be more to do.
-  Task<Result<bool>> count_names();
   Task<Result<bool>> update_shares();
   Result<std::vector<TrashRecord>> due_entries();
   Task<Result<bool>> expire();

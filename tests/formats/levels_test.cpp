@@ -90,10 +90,11 @@ TEST_CASE("what a newer version has packed is refused with a sentence", "[levels
 TEST_CASE("a metaserver refuses a level that it does not work at", "[levels]") {
   std::string message = raft::encode(raft::Message{});
   REQUIRE(raft::decode_message(message).ok());
-  message[0] = GENERATE(char{1}, char{kNextLevel});
+  message[0] = GENERATE(char{1}, char{17}, char{18}, char{kNextLevel});
   const Result<raft::Message> refused = raft::decode_message(message);
   REQUIRE(refused.code() == ErrorCode::Refused);
-  CHECK_THAT(refused.error().message, Contains(message[0] == 1 ? "the same version" : "install the newer version"));
+  CHECK_THAT(refused.error().message,
+             Contains(message[0] == char{kNextLevel} ? "install the newer version" : "the same version"));
 }
 
 TEST_CASE("the next release packs what this one can read, until the filesystem has its level", "[levels]") {

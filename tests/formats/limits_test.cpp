@@ -1,5 +1,5 @@
 // The value of each limit that a command applies, at each level. The value of a released level never changes:
-// metaservers of that release apply the same log as ours during an upgrade.
+// this release replays that level's logs, or applies the same log as that release during an upgrade.
 #include "metaserver/namespace/records/limits.h"
 
 #include <catch2/catch.hpp>
@@ -22,7 +22,7 @@ using namespace std::chrono_literals;
 /// `kept` has each value with the level from which it holds.
 template <class Value>
 bool is_as_kept(Value (*limit)(), const std::map<int, Value>& kept) {
-  for (Level level = kPromisedLevel; level <= kLevel; ++level) {
+  for (Level level = kFirstNamedLevel; level <= kLevel; ++level) {
     const AtLevel at(level);
     const auto next = kept.upper_bound(level);
     if (next != kept.begin() && limit() != std::prev(next)->second) return false;
@@ -87,8 +87,9 @@ TEST_CASE_METHOD(KeptLimits, "each limit of the namespace has the value that it 
   CHECK_LIMIT(kUserNameSizeMax, {17, 64});
   CHECK_LIMIT(kUserGroupCountMax, {17, 32});
   CHECK_LIMIT(kHomeSizeMax, {17, 1024});
-  CHECK_LIMIT(access_key_size_min(), {17, 16}, {18, 3});
-  CHECK_LIMIT(secret_key_size_min(), {17, 16}, {18, 8});
+  CHECK_LIMIT(kAccessKeySizeMin, {18, 3});
+  CHECK_LIMIT(kSecretKeySizeMin, {18, 8});
+  CHECK_LIMIT(kOldUserKeySizeMin, {17, 16});
   CHECK_LIMIT(kUserKeySizeMax, {17, 128});
   CHECK_LIMIT(kUserBucketCountMax, {18, 32});
   CHECK_LIMIT(kUserBucketsSizeMax, {18, 512});

@@ -34,6 +34,7 @@
 #include "protocol/control/census.h"
 #include "protocol/control/check_blocks.h"
 #include "protocol/control/control.h"
+#include "protocol/control/conversion.h"
 #include "protocol/control/known_cuts.h"
 #include "protocol/control/known_ring.h"
 #include "protocol/control/leader.h"
@@ -99,7 +100,8 @@ class KeptBytes {
     check<Kind>(name);
     INFO(name << " needs kSince");
     if (!kept_[name].empty())
-      CHECK(metaserver::since_of<Kind>() == std::max(kept_[name].begin()->first, kPromisedLevel));
+      CHECK(std::max(metaserver::since_of<Kind>(), kPromisedLevel) ==
+            std::max(kept_[name].begin()->first, kPromisedLevel));
   }
 
   /// A call is kept under the name or number that travels, so that cannot change either.
@@ -250,6 +252,7 @@ void check_messages(KeptBytes& kept) {
                    CutsRequest, PassOnRequest, ExtentsRequest, KnownCutsRequest, KnownRingRequest, LeadRequest,
                    RefuseGroupRequest, MergePieceRequest, ListRescueRequest, AppendRescueRequest, FillRescueRequest,
                    DropRescueRequest, ReadRescueRequest, SettleRingRequest, ShortHeartbeatRequest>();
+  kept.check_calls<DataserverConversionRequest, MetaserverConversionRequest>();
   kept.check<MetaReply>("MetaReply");
   kept.check_calls<ChangedNamesRequest, CloneRequest, SeeRequest, CompareRequest, KnownRenameRequest, LoadReport,
                    LockRequest, AwaitLockRequest, EndWaitRequest, UnlockRequest, TestLockRequest, ClaimLocksRequest,

@@ -23,8 +23,10 @@ void apply_to_fresh_namespace(const Command& command) {
   cluster.slots.resize(3);
   std::uint64_t index = 0;
   const SessionId session = call_of(command) != nullptr ? call_of(command)->session : SessionId{1, 1};
-  for (const Command& before :
-       {Command{0, 1, StartEpoch{}}, Command{0, 1, cluster}, Command{0, 1, OpenSession{session, ""}}})
+  // The input's time chooses the level, so that the rules of old logs are fuzzed too.
+  const std::uint64_t levels_back = static_cast<std::uint64_t>(command.time) % (kLevel - kFirstLevel + 1);
+  const BeginEpoch first{.start = {1, 1}, .level = static_cast<Level>(kLevel - levels_back), .is_log_whole = true};
+  for (const Command& before : {Command{0, 1, first}, Command{0, 1, cluster}, Command{0, 1, OpenSession{session, ""}}})
     MENDFS_ASSERT(names.apply(++index, before).ok());
   const auto* begun = std::get_if<BeginEpoch>(&command.body);
   const auto* raised = std::get_if<RaiseLevel>(&command.body);

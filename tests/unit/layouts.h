@@ -79,9 +79,8 @@ struct WithTwoCopies : private TwoCopies, Fixture {};
 /// Fixtures that live at the same time have the same layout.
 class ChosenSettings : public TestSettings {
  public:
-  /// Stripes and a read without the audit exist since format version 18.
-  explicit ChosenSettings(std::uint32_t host_count, Level level = kLevel)
-      : TestSettings(level >= 18 && is_turn_of_installed() ? wanted(host_count) : TestSettings{}) {
+  explicit ChosenSettings(std::uint32_t host_count)
+      : TestSettings(is_turn_of_installed() ? wanted(host_count) : TestSettings{}) {
     living().push_back(this);
   }
   ~ChosenSettings() { std::erase(living(), this); }

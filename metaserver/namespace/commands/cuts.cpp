@@ -7,6 +7,7 @@
 #include "metaserver/namespace/records/state_keys.h"
 #include "metaserver/namespace/tables/cluster.h"
 #include "metaserver/namespace/tables/inodes.h"
+#include "metaserver/namespace/tables/old_logs.h"
 #include "metaserver/namespace/tables/operations.h"
 
 namespace mendfs::metaserver {
@@ -28,7 +29,7 @@ Result<void> cut(Context& context, InodeRecord& record, std::uint64_t size) {
 
 void set_size_and_tell(Context& context, InodeRecord& record, std::uint64_t size) {
   record.attributes.size = size;
-  if (level_in_use() < 18) return;
+  if (old_logs::keeps_sizes_from_dataservers(context.level)) return;
   record.untold_truncate = {context.epoch, context.index, size};
   context.queues.add(context.state, keys::kCutTag, record.inode());
 }
@@ -40,7 +41,7 @@ Body apply_body(Context& context, const AcknowledgeCuts& command) {
     return Error{ErrorCode::InvalidArgument, "the file has no truncation of that number"};
   // The last truncate stays below a seal too. An old copy of a store lacks it, and would tell too large a size.
   std::uint64_t first_kept = command.number;
-  if (level_in_use() >= 18 && cuts.is_sealed() && cuts.cuts().size() > 1)
+  if (!old_logs::drops_truncate_before_seal(context.level) && cuts.is_sealed() && cuts.cuts().size() > 1)
     first_kept = std::min(first_kept, cuts.cuts().end()[-2].number);
   CutList unknown;
   for (const Cut& each : cuts.cuts())

@@ -11,8 +11,8 @@ namespace mendfs::metaserver {
 /// when too many cuts wait for a holder already.
 Result<void> cut(Context& context, InodeRecord& record, std::uint64_t size);
 
-/// For whoever sets a size that is no end of written bytes. From level 18 on the dataservers hear of it, for a restore.
-/// The caller stores `record`.
+/// For whoever sets a size that is no end of written bytes. The dataservers hear of it, because a restore needs it. The
+/// caller stores `record`.
 void set_size_and_tell(Context& context, InodeRecord& record, std::uint64_t size);
 
 /// Whether the file may have bytes beyond the size that is asked for. Of the session that asks, the metaserver knows

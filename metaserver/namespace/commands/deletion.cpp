@@ -7,6 +7,7 @@
 #include "metaserver/namespace/records/state_keys.h"
 #include "metaserver/namespace/tables/covers.h"
 #include "metaserver/namespace/tables/inodes.h"
+#include "metaserver/namespace/tables/old_logs.h"
 #include "metaserver/namespace/tables/operations.h"
 #include "metaserver/namespace/tables/ring_use.h"
 
@@ -28,11 +29,12 @@ Result<void> remove_xattrs(State& state, InodeRecord& record) {
   return {};
 }
 
-Result<void> remove_folder_records(State& state, InodeNumber directory) {
+Result<void> remove_folder_records(Context& context, InodeNumber directory) {
+  State& state = context.state;
   state.remove(keys::folder(directory));
   MENDFS_TRY(const SnapshotTotals totals, load_snapshot_totals(state));
   if (totals.newest < directory) return {};
-  if (level_in_use() >= 18) state.remove(keys::change_mark(directory));
+  if (!old_logs::lacks_change_marks(context.level)) state.remove(keys::change_mark(directory));
   // Else it goes when the last one is released.
   MENDFS_TRY(const FolderSnapshots folder, load_folder_snapshots(state, directory));
   if (folder.ids.empty()) state.remove(keys::folder_snapshots(directory));
@@ -55,7 +57,6 @@ Body apply_body(Context& context, const DeleteInode& command) {
   MENDFS_TRY(const bool is_held, hand_bytes_over(state, record, record));
   if (is_held) {
     store_inode(state, record);
-    // Below level 18 that does nothing for a file without a name.
     MENDFS_TRY_VOID(ask_for_tidying(context, record));
     return done();
   }
@@ -72,7 +73,7 @@ Body apply_body(Context& context, const DeleteInode& command) {
   } else {
     MENDFS_TRY_VOID(leave_ring(state, record));
     state.remove(keys::inode(command.inode));
-    if (record.is_directory()) MENDFS_TRY_VOID(remove_folder_records(state, command.inode));
+    if (record.is_directory()) MENDFS_TRY_VOID(remove_folder_records(context, command.inode));
   }
   return done();
 }

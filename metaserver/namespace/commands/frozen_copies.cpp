@@ -11,6 +11,7 @@
 #include "metaserver/namespace/records/limits.h"
 #include "metaserver/namespace/records/state_keys.h"
 #include "metaserver/namespace/tables/inodes.h"
+#include "metaserver/namespace/tables/old_logs.h"
 #include "metaserver/namespace/tables/operations.h"
 #include "metaserver/namespace/tables/ring_use.h"
 #include "metaserver/namespace/tables/trash.h"
@@ -88,7 +89,7 @@ Result<InodeRecord> take_frozen_copy(Context& context, InodeRecord& file, const 
     context.queues.add(state, keys::kUnsettledTag, copy.inode());
     // Writers tell the time of a write before or after its bytes arrive, so the file's mtime may be that of other
     // bytes.
-    if (counters.level >= 18) {
+    if (!old_logs::freezes_with_files_mtime(context.level)) {
       touch_content(context, copy);
       // Not the ctime: after the clock was set back, the file's next write gets the same one.
       copy.attributes.mtime = context.time;

@@ -10,6 +10,7 @@
 #include "metaserver/namespace/commands/writers.h"
 #include "metaserver/namespace/records/state_keys.h"
 #include "metaserver/namespace/tables/inodes.h"
+#include "metaserver/namespace/tables/old_logs.h"
 #include "metaserver/namespace/tables/operations.h"
 #include "metaserver/namespace/tables/ring_use.h"
 #include "protocol/meta/mode.h"
@@ -33,8 +34,8 @@ Result<void> queue_if_untidy(Context& context, const InodeRecord& layer) {
   if (layer.layering.references == 1) {
     MENDFS_TRY(const auto last, context.state.get_record<InodeRecord>(keys::inode(layer.layering.referrers)));
     if (last && last->is_orphan() && !last->is_layer()) {
-      MENDFS_TRY(const Counters counters, load_counters(context.state));
-      if (counters.level < 18 || !is_kept(*last) || last->layering.is_frozen) return {};
+      if (old_logs::leaves_layers_of_kept_files(context.level) || !is_kept(*last) || last->layering.is_frozen)
+        return {};
     }
   }
   context.queues.add(context.state, keys::kUntidyTag, layer.inode());

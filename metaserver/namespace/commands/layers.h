@@ -52,7 +52,7 @@ Result<LayerStep> next_step(State& state, const InodeRecord& layer, WallTime now
 Result<std::optional<LayerStack>> stack_over(State& state, const InodeRecord& layer);
 /// Whether the trash or a snapshot keeps the file, even if it has no name.
 inline bool is_kept(const InodeRecord& file) { return file.trash_count > 0 || file.snapshots.is_held; }
-/// Only metaservers of 1.0.0 need this pause, as they have no RestoreGate. So it is for levels below 18.
+/// Only old logs cause this pause (old_logs::lacks_restore_record()).
 void pause_merges(Context& context);
 
 }  // namespace mendfs::metaserver

@@ -9,6 +9,7 @@
 #include "metaserver/namespace/records/session_record.h"
 #include "metaserver/namespace/records/state_keys.h"
 #include "metaserver/namespace/tables/inodes.h"
+#include "metaserver/namespace/tables/old_logs.h"
 #include "metaserver/namespace/tables/operations.h"
 
 namespace mendfs::metaserver {
@@ -39,7 +40,7 @@ Result<void> tell_written(Context& context, InodeNumber inode) {
   if (record.code() == ErrorCode::StaleHandle) return {};
   if (!record.ok()) return record.error();
   // A mount keeps its rights for a while after a close, which has told all. A diff must not see a change in that.
-  const bool is_closed = level_in_use() >= 18 && !size_is_unsure(*record);
+  const bool is_closed = !old_logs::counts_unlock_as_write(context.level) && !size_is_unsure(*record);
   (is_closed ? raise_inode_change : raise_change)(context, *record);
   store_inode(context.state, *record);
   return {};

@@ -6,12 +6,12 @@
 
 #include "base/assert.h"
 #include "base/rare.h"
-#include "base/release.h"
 #include "block/placement.h"
 #include "metaserver/namespace/commands/layers.h"
 #include "metaserver/namespace/commands/writers.h"
 #include "metaserver/namespace/records/state_keys.h"
 #include "metaserver/namespace/tables/inodes.h"
+#include "metaserver/namespace/tables/old_logs.h"
 #include "metaserver/namespace/tables/operations.h"
 #include "metaserver/namespace/tables/pools.h"
 #include "metaserver/namespace/tables/ring_use.h"
@@ -83,7 +83,7 @@ Body apply_body(Context& context, const MoveData& command) {
   }
   // A hole at the end makes no copy longer.
   bool is_as_long = copy.attributes.size == file.attributes.size || protocol::may_have_holes(file.attributes.mode);
-  // Strays make it longer. No leader proposes such a copy below level 18.
+  // Strays make it longer.
   const std::uint64_t stored_end = std::max(copy.attributes.size, file.attributes.size);
   if ((file.attributes.mode & protocol::kHasStrays) != 0 && copy.attributes.size == stored_end) is_as_long = true;
   if (!copy.is_file() || !copy.is_orphan() || copy.attributes.cuts.number() != 0 || !is_as_long)
@@ -92,11 +92,10 @@ Body apply_body(Context& context, const MoveData& command) {
   if (file.layering.below != 0) {
     MENDFS_TRY_VOID(seal(context, file.layering.below));
     MENDFS_TRY(note, make_note(context, file, true));
-  } else if (level_in_use() >= 18 && may_have_had_other_number(file.attributes)) {
+  } else if (!old_logs::moves_data_without_note(context.level) && may_have_had_other_number(file.attributes)) {
     // A checkpoint may know it by that number, and the new ring has not heard what became of it.
     MENDFS_TRY(note, make_note(context, file, false));
   }
-  if (level_in_use() < 18) rare_branch<"migration: a file moves below level 18">();
   // The copy has all bytes: no layer may show through its holes.
   MENDFS_ASSERT(file.layering.below == 0);
   const std::uint64_t cut = file.attributes.cuts.number();

@@ -9,6 +9,7 @@
 #include "metaserver/namespace/records/state_keys.h"
 #include "metaserver/namespace/tables/covers.h"
 #include "metaserver/namespace/tables/inodes.h"
+#include "metaserver/namespace/tables/old_logs.h"
 #include "metaserver/namespace/tables/operations.h"
 #include "metaserver/namespace/tables/ring_use.h"
 #include "protocol/meta/mode.h"
@@ -20,7 +21,8 @@ namespace {
 /// the file's now, so no dataserver may hear that they are gone.
 Result<void> forget_copy(Context& context, InodeNumber number) {
   MENDFS_TRY(const std::optional<InodeRecord> found, context.state.get_record<InodeRecord>(keys::inode(number)));
-  const auto is_copy = level_in_use() >= 18 ? is_migration_copy : may_be_migration_copy;
+  const auto is_copy =
+      old_logs::recognises_copy_by_mode_alone(context.level) ? may_be_migration_copy : is_migration_copy;
   if (!found || !is_copy(*found)) return {};
   MENDFS_TRY_VOID(apply_body(context, DeleteInode{.inode = number}));
   MENDFS_TRY_VOID(apply_body(context, ForgetInode{.inode = number}));
@@ -49,8 +51,7 @@ Result<InodeNumber> take_layer(Context& context, const Layer& told, const Layout
   MENDFS_TRY_VOID(leave_layer(context, layer));
   if (lower != 0) MENDFS_TRY_VOID(refer_to(context, layer, lower, limit));
   store_inode(state, layer);
-  MENDFS_TRY(const Counters counters, load_counters(state));
-  if (counters.level >= 18) MENDFS_TRY_VOID(ask_for_tidying(context, layer));
+  if (!old_logs::leaves_restored_layers_unqueued(context.level)) MENDFS_TRY_VOID(ask_for_tidying(context, layer));
   MENDFS_TRY_VOID(seal(context, layer.inode()));
   return layer.inode();
 }

@@ -14,6 +14,7 @@
 #include "metaserver/namespace/records/state_keys.h"
 #include "metaserver/namespace/tables/dentries.h"
 #include "metaserver/namespace/tables/inodes.h"
+#include "metaserver/namespace/tables/old_logs.h"
 #include "metaserver/namespace/tables/operations.h"
 #include "metaserver/namespace/tables/parents.h"
 #include "metaserver/namespace/tables/ring_use.h"
@@ -57,7 +58,7 @@ Result<void> give_name(Context& context, InodeRecord& record, InodeRecord& paren
   store_inode(context.state, parent);
   MENDFS_TRY(Dentries dentries, Dentries::open(context.state, parent.inode()));
   dentries.set(name, record.inode());
-  if (!record.is_file() || level_in_use() < 18) return {};
+  if (!record.is_file() || old_logs::queues_nothing_for_restored_file(context.level)) return {};
   // Its layers were not merged while it had no name.
   MENDFS_TRY_VOID(ask_for_tidying(context, record));
   // The folder's redundancy may have changed while the file was in the trash.
@@ -212,7 +213,7 @@ Body apply_body(Context& context, const RestoreVersion& command) {
     MENDFS_TRY(entry, find_trash(state, command.id));
     if (!entry || entry->is_directory) return Error{ErrorCode::NotFound, "this version has just left the trash"};
   }
-  const bool keeps_name = command.name.empty() || level_in_use() < 18;
+  const bool keeps_name = command.name.empty() || old_logs::ignores_name_for_version(context.level);
   const std::string& name = entry && keeps_name ? entry->name : command.name;
   MENDFS_TRY(InodeRecord parent, load_target(state, command.into));
   MENDFS_TRY(const Dentries dentries, Dentries::open(state, command.into));

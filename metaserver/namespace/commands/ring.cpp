@@ -10,6 +10,7 @@
 #include "metaserver/namespace/records/state_keys.h"
 #include "metaserver/namespace/tables/cluster.h"
 #include "metaserver/namespace/tables/inodes.h"
+#include "metaserver/namespace/tables/old_logs.h"
 #include "metaserver/namespace/tables/operations.h"
 #include "metaserver/namespace/tables/pools.h"
 #include "metaserver/namespace/tables/rings.h"
@@ -87,9 +88,9 @@ Body apply_body(Context& context, const BeginEpoch& command) {
   context.state.put_record(keys::start(context.epoch), command.start);
   MENDFS_TRY(Counters counters, load_counters(context.state));
   counters.fence_last = std::max(counters.fence_last, command.fence_last);
-  // Level 16 has not noted when it was restored.
   MENDFS_TRY(const std::optional<std::string> loss, context.state.get(keys::accepted_loss()));
-  if (loss && counters.level < 17 && command.level >= 17) MENDFS_TRY_VOID(pause_census(context));
+  if (loss && old_logs::lacks_time_of_restore(context.level) && !old_logs::lacks_time_of_restore(command.level))
+    MENDFS_TRY_VOID(pause_census(context));
   counters.level = std::max(counters.level, command.level);
   store_counters(context.state, counters);
   if (!command.is_log_whole) MENDFS_TRY_VOID(expect_claims(context.state));
@@ -107,11 +108,11 @@ Body apply_body(Context& context, const RaiseLevel& command) {
 Body apply_body(Context& context, const AcceptLoss& command) {
   MENDFS_TRY(const std::optional<AcceptedLoss> before, context.state.get_record<AcceptedLoss>(keys::accepted_loss()));
   // A late dataserver undoes nothing that was done since the restore, such as resuming the shares.
-  const std::uint64_t epoch = command.is_late && before && level_in_use() >= 18 ? before->epoch : context.epoch;
+  const std::uint64_t epoch = command.is_late && before ? before->epoch : context.epoch;
   context.state.put_record(keys::accepted_loss(), AcceptedLoss{command.told, epoch});
   if (command.is_late) return done();
   MENDFS_TRY_VOID(pause_census(context));
-  if (level_in_use() >= 18) {
+  if (!old_logs::lacks_restore_record(context.level)) {
     context.state.put_record(keys::last_restore(), RestoreRecord{context.epoch, context.time, true});
   } else {
     MENDFS_TRY_VOID(hold_trash(context));
@@ -205,9 +206,9 @@ Body apply_body(Context& context, const DeclareLost& command) {
   MENDFS_TRY(ClusterRecord cluster, load_cluster(context.state));
   MENDFS_TRY(const Counters counters, load_counters(context.state));
   MENDFS_TRY(const HolderTable lists, load_lists(context.state));
-  // Above all cuts so far: each took an entry of the log, and a restore begins a later epoch. The cuts in a log of
-  // level 16 keep the numbers that dataservers know them by.
-  const std::uint64_t later_cuts = counters.level >= 17 ? (context.epoch << kEpochShift) + context.index : 0;
+  // Above all cuts so far: each took an entry of the log, and a restore begins a later epoch.
+  const std::uint64_t later_cuts =
+      old_logs::numbers_cuts_regardless_of_losses(context.level) ? 0 : (context.epoch << kEpochShift) + context.index;
   for (const Range range : command.ranges) {
     if (lists.find(range) == nullptr) return Error{ErrorCode::InvalidArgument, "there is no such placement group"};
     std::erase_if(cluster.lost, [&](const LostRange& lost) { return lost.range == range; });

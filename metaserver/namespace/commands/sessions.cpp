@@ -6,6 +6,7 @@
 #include "metaserver/namespace/records/limits.h"
 #include "metaserver/namespace/records/state_keys.h"
 #include "metaserver/namespace/tables/inodes.h"
+#include "metaserver/namespace/tables/old_logs.h"
 #include "metaserver/namespace/tables/operations.h"
 
 namespace mendfs::metaserver {
@@ -43,7 +44,7 @@ Body apply_body(Context& context, const OpenSession& command) {
     return Error{ErrorCode::Malformed, "a client's name has at most 1024 bytes"};
   MENDFS_TRY(std::optional<SessionRecord> known, find_session(context.state, command.session));
   if (known && known->fence != 0) return fenced();
-  if (known && level_in_use() >= 18) {
+  if (known && !old_logs::keeps_first_release_of_session(context.level)) {
     known->release = command.release;  // an upgraded mount goes on in its session
     context.state.put_record(keys::session(command.session), *known);
   }

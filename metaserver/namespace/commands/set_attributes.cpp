@@ -39,7 +39,7 @@ Body set(Context& context, InodeRecord record, const protocol::SetAttributesRequ
   if (request.size) attributes.mtime = now;
   if (request.atime) attributes.atime = request.atime->now ? now : request.atime->time;
   if (request.mtime) attributes.mtime = request.mtime->now ? now : request.mtime->time;
-  if (request.mtime && !request.mtime->now) MENDFS_TRY_VOID(record_set_mtime(context.state, record, now));
+  if (request.mtime && !request.mtime->now) record_set_mtime(context, record, now);
   store_inode(context.state, record);
   return pack(attributes);
 }

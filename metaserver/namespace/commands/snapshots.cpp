@@ -15,6 +15,7 @@
 #include "metaserver/namespace/tables/covers.h"
 #include "metaserver/namespace/tables/dentries.h"
 #include "metaserver/namespace/tables/inodes.h"
+#include "metaserver/namespace/tables/old_logs.h"
 #include "metaserver/namespace/tables/operations.h"
 #include "metaserver/namespace/tables/parents.h"
 #include "metaserver/namespace/tables/pools.h"
@@ -187,7 +188,7 @@ Body apply_body(Context& context, const TakeSnapshot& command) {
   snapshot.name = command.name;
   snapshot.time = context.time;
   snapshot.is_scheduled = command.is_scheduled;
-  snapshot.are_changes_marked = level_in_use() >= 18;
+  snapshot.are_changes_marked = !old_logs::lacks_change_marks(context.level);
   MENDFS_TRY(const FolderRecord sums, load_folder(state, command.folder));
   snapshot.amount = {sums.sums.bytes(), sums.sums.files, sums.sums.directories};
   MENDFS_TRY(FolderSnapshots folder, load_folder_snapshots(state, command.folder));

@@ -9,6 +9,7 @@
 #include "metaserver/namespace/records/state_keys.h"
 #include "metaserver/namespace/tables/covers.h"
 #include "metaserver/namespace/tables/inodes.h"
+#include "metaserver/namespace/tables/old_logs.h"
 #include "metaserver/namespace/tables/operations.h"
 #include "metaserver/namespace/tables/rights.h"
 #include "protocol/meta/mode.h"
@@ -59,12 +60,9 @@ bool is_written_elsewhere(const InodeRecord& record, const SessionId& session) {
                                         [&](const SessionId& writer) { return writer != session; });
 }
 
-Result<void> record_set_mtime(State& state, InodeRecord& record, WallTime at) {
-  MENDFS_TRY(const Counters counters, load_counters(state));
-  // A log of level 16 is replayed as it was applied.
-  if (counters.level >= 17)
-    record.attributes.mtime_set_at = protocol::time_of_change(record.attributes.mtime_set_at, at);
-  return {};
+void record_set_mtime(const Context& context, InodeRecord& record, WallTime at) {
+  if (old_logs::forgets_when_mtime_was_set(context.level)) return;
+  record.attributes.mtime_set_at = protocol::time_of_change(record.attributes.mtime_set_at, at);
 }
 
 Body apply_body(Context& context, const protocol::OpenRequest& request) {
@@ -104,12 +102,11 @@ Result<bool> settle(Context& context, InodeRecord& record, const protocol::Settl
 }
 
 /// A wrong clock has left the file's times far ahead of this write. They would stay, and a backup would miss it.
-Result<void> touch_if_far_behind(Context& context, InodeRecord& record, const protocol::ReportRequest& request) {
+void touch_if_far_behind(Context& context, InodeRecord& record, const protocol::ReportRequest& request) {
+  if (old_logs::keeps_times_of_wrong_clock(context.level)) return;
   const WallTime known = record.attributes.ctime;
-  if (!request.mtime || protocol::time_of_change(known, request.ctime) >= known) return {};
-  MENDFS_TRY(const Counters counters, load_counters(context.state));
-  if (counters.level >= 18) (request.is_mtime_set ? touch : touch_content)(context, record);
-  return {};
+  if (!request.mtime || protocol::time_of_change(known, request.ctime) >= known) return;
+  (request.is_mtime_set ? touch : touch_content)(context, record);
 }
 
 Body end_settling(Context& context, InodeRecord& record, const protocol::SettleRequest& request) {
@@ -143,9 +140,9 @@ Body apply_body(Context& context, const protocol::ReportRequest& request) {
   MENDFS_TRY(const bool is_changed, settle(context, record, request));
   if (request.ends_in_hole && record.is_file()) set_size_and_tell(context, record, record.attributes.size);
   if (request.mtime) add_late_mtime(record.attributes, *request.mtime, request.ctime, request.is_mtime_set);
-  if (request.mtime && request.is_mtime_set) MENDFS_TRY_VOID(record_set_mtime(context.state, record, request.ctime));
+  if (request.mtime && request.is_mtime_set) record_set_mtime(context, record, request.ctime);
   add_late_ctime(record.attributes, request.ctime);
-  MENDFS_TRY_VOID(touch_if_far_behind(context, record, request));
+  touch_if_far_behind(context, record, request);
   if (is_changed || has_new_holes || request.mtime) raise_change(context, record);
   return end_settling(context, record, request);
 }
@@ -206,13 +203,13 @@ static Result<void> deal_with_strays(Context& context, InodeRecord& record) {
 
 /// A writer that was lost may have overwritten bytes in its last second, and backups go by the mtime. One that utimes
 /// has set last stays: `cp -p` has no other way to keep it.
-static Result<bool> may_have_old_mtime(State& state, const InodeRecord& record) {
-  MENDFS_TRY(const Counters counters, load_counters(state));
+static bool may_have_old_mtime(const Context& context, const InodeRecord& record) {
+  if (old_logs::keeps_mtime_of_lost_writer(context.level)) return false;
   const WallTime set_at = record.attributes.mtime_set_at;
   const WallTime ctime = record.attributes.ctime;
   // A clock that was ahead may have left it in the future.
   const bool is_set_last = set_at >= ctime && protocol::time_of_change(set_at, ctime) >= set_at;
-  return counters.level >= 18 && record.recovery.value_or(0) != 0 && !is_set_last;
+  return record.recovery.value_or(0) != 0 && !is_set_last;
 }
 
 Body apply_body(Context& context, const RecoverSize& command) {
@@ -222,7 +219,7 @@ Body apply_body(Context& context, const RecoverSize& command) {
   if (command.cut != attributes.cuts.number())
     return Error{ErrorCode::Stale, "the file was truncated meanwhile: ask its replicas again"};
   if (command.size > kFileSizeMax) return Error{ErrorCode::FileTooBig, "files end below 2^63"};
-  MENDFS_TRY(const bool is_mtime_unsure, may_have_old_mtime(context.state, record));
+  const bool is_mtime_unsure = may_have_old_mtime(context, record);
   if (command.size > attributes.size || is_mtime_unsure) {
     attributes.size = std::max(attributes.size, command.size);
     touch_content(context, record);

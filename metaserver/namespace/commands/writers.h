@@ -21,7 +21,7 @@ Result<void> abandon_marks(Context& context, const SessionId& session, std::uint
 bool is_written_elsewhere(const InodeRecord& record, const SessionId& session);
 
 /// utimes has given the mtime at that moment. This changes `record`, which the caller stores.
-Result<void> record_set_mtime(State& state, InodeRecord& record, WallTime at);
+void record_set_mtime(const Context& context, InodeRecord& record, WallTime at);
 
 /// Whether the file may have more bytes than its size says, whoever wrote them.
 inline bool size_is_unsure(const InodeRecord& record) { return !record.writers.empty() || record.recovery.has_value(); }

@@ -59,8 +59,10 @@ constexpr std::size_t kUserCountMax = 2000;
 constexpr std::size_t kUserNameSizeMax = 64;
 constexpr std::size_t kUserGroupCountMax = 32;
 constexpr std::size_t kHomeSizeMax = 1024;
-inline std::size_t access_key_size_min() { return level_in_use() >= 18 ? 3 : 16; }
-inline std::size_t secret_key_size_min() { return level_in_use() >= 18 ? 8 : 16; }
+constexpr std::size_t kAccessKeySizeMin = 3;
+constexpr std::size_t kSecretKeySizeMin = 8;
+/// Old logs have this minimum in place of the two above (tables/old_logs.h).
+constexpr std::size_t kOldUserKeySizeMin = 16;
 constexpr std::size_t kUserKeySizeMax = 128;
 constexpr std::size_t kUserBucketCountMax = 32;
 constexpr std::size_t kUserBucketsSizeMax = 512;  // of all names together

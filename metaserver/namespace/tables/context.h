@@ -4,6 +4,7 @@
 #include <cstdint>
 
 #include "base/error.h"
+#include "base/release.h"
 #include "env/loop.h"
 #include "metaserver/namespace/records/state.h"
 #include "metaserver/namespace/records/work_queues.h"
@@ -18,6 +19,8 @@ struct Context {
   std::uint64_t index = 0;
   WallTime time = 0;
   std::uint64_t epoch = 0;
+  /// The level of the state before the command. It decides by which rules the command is applied (old_logs.h).
+  Level level = kLevel;
 };
 
 /// Whether an error means that the store is damaged or failing, rather than a refusal of what was asked.

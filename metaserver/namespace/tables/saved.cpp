@@ -9,6 +9,7 @@
 #include "metaserver/namespace/records/state_keys.h"
 #include "metaserver/namespace/tables/change_marks.h"
 #include "metaserver/namespace/tables/covers.h"
+#include "metaserver/namespace/tables/old_logs.h"
 #include "metaserver/namespace/tables/parents.h"
 
 namespace mendfs::metaserver {
@@ -24,8 +25,8 @@ auto shown_of(const InodeRecord& record) {
 /// Goes through what a command has changed, while the state is as before it.
 class Saver {
  public:
-  Saver(State& state, const State::Changes& changes, SnapshotId newest)
-      : state_(state), changes_(changes), newest_(newest) {}
+  Saver(State& state, const State::Changes& changes, SnapshotId newest, Level level)
+      : state_(state), changes_(changes), newest_(newest), marks_changes_(!old_logs::lacks_change_marks(level)) {}
 
   /// In the order of keys, moves come last. So all else is saved for where it was before.
   Result<void> save_all() {
@@ -113,16 +114,16 @@ class Saver {
   State& state_;
   const State::Changes& changes_;
   SnapshotId newest_;
-  bool marks_changes_ = level_in_use() >= 18;
+  bool marks_changes_;
 };
 
 }  // namespace
 
-Result<void> save_for_snapshots(State& state) {
+Result<void> save_for_snapshots(State& state, Level level) {
   MENDFS_TRY(const SnapshotTotals totals, load_snapshot_totals(state));
   if (totals.count == 0) return {};
   State::Changes changes = state.lift_changes();
-  Result<void> saved = Saver(state, changes, totals.newest).save_all();
+  Result<void> saved = Saver(state, changes, totals.newest, level).save_all();
   state.lay_under(std::move(changes));
   return saved;
 }

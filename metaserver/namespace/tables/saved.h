@@ -11,8 +11,9 @@
 
 namespace mendfs::metaserver {
 
-/// Call this once, at the end of each command. It costs nothing while there is no snapshot.
-Result<void> save_for_snapshots(State& state);
+/// Call this once, at the end of each command. It costs nothing while there is no snapshot. `level` is
+/// Context::level.
+Result<void> save_for_snapshots(State& state, Level level);
 
 /// Keeps a record under its key of keys::saved(), for the newest snapshot of its cover. If no such snapshot is left, it
 /// does nothing and returns false.

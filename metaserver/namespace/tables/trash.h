@@ -34,7 +34,7 @@ Result<InodeRecord> take_from_trash(State& state, const TrashRecord& entry);
 /// Stores an inode that has lost a name or an entry. If that was the last, it queues up as an orphan.
 void store_or_orphan(Context& context, const InodeRecord& record);
 
-/// Only metaservers of 1.0.0 need this hold, as they have no RestoreGate. So it is for levels below 18.
+/// Only old logs cause this hold (old_logs::lacks_restore_record()).
 Result<void> hold_trash(Context& context);
 
 }  // namespace mendfs::metaserver

@@ -7,9 +7,9 @@ namespace mendfs::metaserver::upgrade_state_test {
 using Catch::Contains;
 
 struct Three {
-  Release old{17, 17, "1.0.0"};
-  Release next{17, 18, "1.1.0"};
-  UpgradeState state{17, {{"metaserver", "m:1", old}, {"dataserver", "d:2", old}, {"mount", "h:3:/mnt", old}}};
+  Release old{19, 19, "2.0.0"};
+  Release next{19, 20, "2.1.0"};
+  UpgradeState state{19, {{"metaserver", "m:1", old}, {"dataserver", "d:2", old}, {"mount", "h:3:/mnt", old}}};
   Participant& metaserver = state.participants[0];
   Participant& dataserver = state.participants[1];
   Participant& mount = state.participants[2];
@@ -17,15 +17,15 @@ struct Three {
 
 TEST_CASE_METHOD(Three, "another version of the same level needs no finish", "[upgrade]") {
   CHECK_FALSE(state.is_under_way());
-  dataserver.release.version = "1.0.1";
+  dataserver.release.version = "2.0.1";
   CHECK(state.is_under_way());
-  CHECK(state.next_level() == 17);
+  CHECK(state.next_level() == 19);
 }
 
 TEST_CASE_METHOD(Three, "force overrules old clients, but no server", "[upgrade]") {
   metaserver.release = next;
-  CHECK(state.next_level() == 18);
-  CHECK_THAT(state.check_finish(false).error().message, Contains("d:2 runs 1.0.0") && Contains("h:3:/mnt runs 1.0.0"));
+  CHECK(state.next_level() == 20);
+  CHECK_THAT(state.check_finish(false).error().message, Contains("d:2 runs 2.0.0") && Contains("h:3:/mnt runs 2.0.0"));
   CHECK_THAT(state.check_finish(true).error().message, Contains("d:2") && !Contains("h:3"));
   dataserver.release = next;
   CHECK_THAT(state.check_finish(false).error().message, Contains("h:3:/mnt") && Contains("--force"));
@@ -42,8 +42,8 @@ TEST_CASE_METHOD(Three, "the next host waits for a server that is away, starting
   CHECK_THAT(state.why_to_wait(), Contains("d:2 is still catching up"));
   dataserver.answers = false;
   CHECK_THAT(state.why_to_wait(), Contains("d:2 does not answer"));
-  metaserver.release = {18, 19, "1.2.0"};
-  CHECK_THAT(state.why_to_wait(), Contains("upgrade to a release with format version 18 first"));
+  metaserver.release = {20, 21, "2.2.0"};
+  CHECK_THAT(state.why_to_wait(), Contains("upgrade to a release with format version 20 first"));
 }
 
 }  // namespace mendfs::metaserver::upgrade_state_test

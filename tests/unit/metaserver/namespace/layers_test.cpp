@@ -21,7 +21,7 @@ class LayersFixture : public NamespaceFixture {
     State state(*kv);
     DirectoryPaths paths;
     WorkQueues queues;
-    Context context{state, paths, queues, names->applied_index(), now, epoch};
+    Context context{state, paths, queues, names->applied_index(), now, epoch, names->level()};
     work(context);
     state.accept();
     REQUIRE(state.commit().ok());
@@ -153,12 +153,12 @@ TEST_CASE_METHOD(WithNoTrash<LayersFixture>, "layers keep their ring in use unti
   REQUIRE(apply(DeleteInode{source}).code == ErrorCode::Ok);
   give_back(copy);
   forget_deletions();
-  CHECK((*names->ring_use(ring))->files == 1);
+  CHECK(names->ring_use(ring)->files == 1);
   REQUIRE(next_step().step == LayerStep::Delete);
   REQUIRE(apply(next_step()).code == ErrorCode::Ok);
   CHECK(names->deletions(0, 10)->at(0).record.inode == source);
   forget_deletions();
-  CHECK((*names->ring_use(ring))->files == 0);
+  CHECK(names->ring_use(ring)->files == 0);
   CHECK(*names->inode_count() == 1);
 }
 

@@ -35,9 +35,10 @@ class NamespaceFixture {
 
   NamespaceFixture() { begin_at(kLevel); }
 
-  /// Begins again with an empty filesystem of this format version.
+  /// Begins again with an empty filesystem of this format version. Below kPromisedLevel, the commands are encoded and
+  /// applied as those of an old log are.
   void begin_at(Level level) {
-    levels_.in_use = std::max(level, kPromisedLevel);
+    levels_.in_use = std::max(level, kFirstNamedLevel);
     names.reset();
     kv.reset();
     factory.wipe();

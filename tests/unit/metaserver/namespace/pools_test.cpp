@@ -17,7 +17,7 @@ class PoolsFixture : public NamespaceFixture {
     REQUIRE(apply(SetPool{.setting = {}, .kept = {}, .added = {{{{0, 2}, {3, 0}}, 1}}}).code == ErrorCode::Ok);
   }
   void count_all() { REQUIRE(apply(CountInodes{1000}).code == ErrorCode::Ok); }
-  RingUse use_of(std::size_t index) { return names->ring_use(ring(index))->value_or(RingUse{99, 99}); }
+  RingUse use_of(std::size_t index) { return *names->ring_use(ring(index)); }
   void delete_file(const std::string& name) {
     const InodeNumber inode = inode_of(kRootInode, name);
     expect_ok(remove_request(kRootInode, name, false));
@@ -69,13 +69,14 @@ TEST_CASE_METHOD(InOriginalLayout<PoolsFixture>, "inodes are counted right, what
   for (const char* name : {"a", "b", "c", "d"}) file(kRootInode, name);
   replace_first_ring();
   REQUIRE(apply(CountInodes{3}).code == ErrorCode::Ok);
-  CHECK_FALSE(names->ring_use(ring(0))->has_value());
+  CHECK_FALSE(*names->are_inodes_counted());
   delete_file("a");
   delete_file("d");
   const InodeNumber copy = unpack<Attributes>(apply(MakeCopy{early, ring(0)}).body)->inode;
   REQUIRE(apply(MoveData{early, copy, attributes(early).change}).code == ErrorCode::Ok);
   directory(kRootInode, "folder");
   count_all();
+  REQUIRE(*names->are_inodes_counted());
   CHECK(use_of(0).files == 3);  // b, c, and the old bytes of the one that was moved
   CHECK(use_of(0).directories == 2);
   CHECK(use_of(1).files == 1);

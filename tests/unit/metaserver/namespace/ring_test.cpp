@@ -188,7 +188,7 @@ TEST_CASE_METHOD(NamespaceFixture, "cuts tell whether they came after a loss, bu
 
 TEST_CASE_METHOD(NamespaceFixture, "a late dataserver is no further restore", "[namespace]") {
   const std::uint64_t restored = ++epoch;
-  apply(BeginEpoch{.start = {1, 2}, .level = 18});
+  apply(BeginEpoch{.start = {1, 2}, .level = kLevel});
   apply(AcceptLoss{.told = 100});
   ++epoch;
   apply(StartEpoch{});

@@ -244,7 +244,7 @@ TEST_CASE_METHOD(NamespaceFixture, "a dead writer's files queue for their sizes"
 }
 
 TEST_CASE_METHOD(NamespaceFixture, "from level 18 on, the file of a lost writer gets a new mtime", "[namespace]") {
-  const Level level = GENERATE(Level{17}, Level{18});
+  const Level level = GENERATE(Level{17}, Level{18}, kLevel);
   const bool is_set = GENERATE(false, true);
   begin_at(level);
   const InodeNumber inode = file(kRootInode, "f");

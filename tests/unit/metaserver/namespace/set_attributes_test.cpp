@@ -261,7 +261,7 @@ TEST_CASE_METHOD(NamespaceFixture, "a report gives a file the times that its mou
 }
 
 TEST_CASE_METHOD(NamespaceFixture, "from level 18 on, a write changes times that a wrong clock gave", "[namespace]") {
-  const Level level = GENERATE(Level{17}, Level{18});
+  const Level level = GENERATE(Level{17}, Level{18}, kLevel);
   begin_at(level);
   protocol::ReportRequest report;
   report.inode = file(kRootInode, "f");

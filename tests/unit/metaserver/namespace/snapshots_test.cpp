@@ -265,7 +265,7 @@ TEST_CASE_METHOD(SnapshotsFixture, "nothing is saved for a read, a new name, or 
 }
 
 TEST_CASE_METHOD(SnapshotsFixture, "from level 18 on, an open file has the time of the snapshot as its mtime") {
-  const Level level = GENERATE(Level{17}, Level{18});
+  const Level level = GENERATE(Level{17}, Level{18}, kLevel);
   begin_at(level);
   count_all();
   const InodeNumber open = file_of(kRootInode, "open", 100);

@@ -89,7 +89,7 @@ class ClusterModel {
 
   RingNumber make_file() {
     const RingNumber number = state.pools.front().ring_for(++inode_);
-    ++state.rings[ring_index(number)].use->files;
+    ++state.rings[ring_index(number)].use.files;
     return number;
   }
   std::vector<const HolderList*> lists_of(RingNumber number) const {
@@ -132,7 +132,7 @@ class ClusterModel {
     return false;
   }
   void delete_all() {
-    for (PoolState::Ring& each : state.rings) each.use->files = 0;
+    for (PoolState::Ring& each : state.rings) each.use.files = 0;
     for (Server& server : servers) server.used = 0;
     bytes_.clear();
     written = 0;
@@ -279,7 +279,7 @@ class ClusterModel {
   void apply(const EndRings& command) {
     for (const RingNumber number : command.rings) {
       PoolState::Ring& ending = state.rings[ring_index(number)];
-      REQUIRE(ending.use->files == 0);
+      REQUIRE(ending.use.files == 0);
       REQUIRE_FALSE(state.pools.front().has(number));
       ending.record.has_ended = true;
       ++list_number_;

@@ -159,7 +159,7 @@ TEST_CASE("a ring does not end while it has a file, or stores bytes of which the
   SECTION("an empty file") {}
   SECTION("bytes") {
     REQUIRE(model.append(first, 1000));
-    model.state.rings.front().use->files = 0;
+    model.state.rings.front().use.files = 0;
   }
   model.add({.host = "h3", .size = kTiB});
   REQUIRE(model.settle());

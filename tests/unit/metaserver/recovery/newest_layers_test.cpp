@@ -2,8 +2,6 @@
 
 #include <catch2/catch.hpp>
 
-#include "base/release.h"
-
 namespace mendfs::metaserver::newest_layers_test {
 
 CutList cuts_of(const std::vector<Cut>& cuts) {
@@ -108,7 +106,6 @@ TEST_CASE_METHOD(ThreeLayers, "a cut that a restore has handed on to a new top i
 }
 
 TEST_CASE_METHOD(ThreeLayers, "a merge just after the saved checkpoint does not shorten the way back", "[recovery]") {
-  const AtLevel level(18);
   const bool is_truncated = GENERATE(false, true);
   const Cut last{5, is_truncated ? 600U : 700U};
   const CutList merged = cuts_of({last, {6, kEndless}});
@@ -116,18 +113,6 @@ TEST_CASE_METHOD(ThreeLayers, "a merge just after the saved checkpoint does not 
   cut(20, merged.cuts());
   tell({200, {}, cuts_of({last}), 0, {{20, merged, kEndless}}});
   CHECK(find().least_size == (is_truncated ? 600 : old.size));
-}
-
-TEST_CASE_METHOD(ThreeLayers, "at level 17, a truncate to the limit of a layer is no merge", "[recovery]") {
-  const AtLevel level(17);
-  // A merge has the cut 2. A file that takes its layer back has 2 and 3, so its truncate has 4.
-  const bool is_truncated = GENERATE(false, true);
-  const Cut last{is_truncated ? 4U : 2U, 700};
-  const CutList merged = cuts_of({last, {last.number + 1, kEndless}});
-  merge(30, 20);
-  cut(20, merged.cuts());
-  tell({200, {}, cuts_of({last}), 0, {{20, merged, kEndless}}});
-  CHECK(find().least_size == (is_truncated ? 700 : old.size));
 }
 
 TEST_CASE_METHOD(ThreeLayers, "a cut that a top was born with hides nothing below it", "[recovery]") {

@@ -11,6 +11,7 @@
 #include "dataserver/service/last_heartbeat.h"
 #include "protocol/common/timing.h"
 #include "protocol/control/control_call.h"
+#include "protocol/control/conversion.h"
 #include "protocol/control/known_cuts.h"
 #include "protocol/control/known_ring.h"
 #include "protocol/control/leader.h"
@@ -53,6 +54,8 @@ class FakeDataserver : public ConnectionHandler {
     add<protocol::KnownRingRequest>([this](const protocol::KnownRingRequest& request) { return known_ring(request); });
     add<protocol::ListRescueRequest>(
         [](const protocol::ListRescueRequest&) -> Result<protocol::RescueCopies> { return protocol::RescueCopies{}; });
+    add<protocol::DataserverConversionRequest>(
+        [this](const protocol::DataserverConversionRequest&) { return conversion(); });
     listener_ = std::move(*env.network.listen(address, *this));
   }
 
@@ -100,6 +103,12 @@ class FakeDataserver : public ConnectionHandler {
     if (reserved_for_.is_zero()) reserved_for_ = request.cluster;
     if (reserved_for_ != request.cluster) return Error{ErrorCode::Refused, "kept for another metaserver"};
     return protocol::ReserveReply{store_->identity, start_id_};
+  }
+
+  Result<protocol::DataserverConversionReply> conversion() const {
+    protocol::DataserverConversionReply reply;
+    reply.state.identity = store_->identity;
+    return reply;
   }
 
   Result<protocol::HeartbeatReply> whole(const protocol::HeartbeatRequest& request) {

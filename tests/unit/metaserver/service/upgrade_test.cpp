@@ -5,8 +5,17 @@
 
 namespace mendfs::metaserver::upgrade_test {
 
-Release last_release() { return {kLevel - 1, kLevel - 1, "last"}; }
-Release next_release() { return {kLevel, kLevel + 1, "next"}; }
+constexpr Level kTrialLevel = kLevel + 1;
+
+/// No release before this one runs beside it. So the programs of these tests know the trial level, and this release
+/// plays the part of their predecessor.
+struct AtTrialLevel {
+  ProgramLevels levels{.newest = kTrialLevel};
+  WithLevels with_levels{levels};
+};
+
+Release last_release() { return {kLevel, kLevel, "last"}; }
+Release next_release() { return {kTrialLevel, kTrialLevel + 1, "next"}; }
 
 /// Of two dataservers.
 Called<protocol::OpenSessionRequest> make_filesystem(Cluster& cluster, const std::vector<Release>& dataservers,
@@ -23,21 +32,30 @@ Called<protocol::OpenSessionRequest> make_filesystem(Cluster& cluster, const std
   return cluster.call(request);
 }
 
-TEST_CASE("a new filesystem gets the newest level that its leader and its dataservers know", "[upgrade]") {
+TEST_CASE_METHOD(AtTrialLevel, "a new filesystem gets the newest level that its leader and its dataservers know",
+                 "[upgrade]") {
   Cluster cluster(2);
   SECTION("beside the last release") {
     const auto made = make_filesystem(cluster, {last_release(), own_release()}, own_release());
-    CHECK((made.ok() && made.meta.level == kLevel - 1));
+    CHECK((made.ok() && made.meta.level == kLevel));
   }
   SECTION("beside the next release") {
     const auto made = make_filesystem(cluster, {next_release(), own_release()}, next_release());
-    CHECK((made.ok() && made.meta.level == kLevel));
+    CHECK((made.ok() && made.meta.level == kTrialLevel));
   }
   SECTION("none, if they have no level in common") {
     const auto made = make_filesystem(cluster, {last_release(), next_release()}, own_release());
     CHECK_THAT(made.meta.message, Catch::Contains("2223 runs version next, which needs format version"));
     CHECK(cluster.store(0)->identity.blank);
   }
+}
+
+TEST_CASE("a mount of an earlier release is told to install the newer version", "[upgrade]") {
+  Cluster cluster(2);
+  const auto refused = make_filesystem(cluster, {own_release(), own_release()}, Release{17, 18, "1.1.0"});
+  CHECK(refused.meta.code == ErrorCode::Refused);
+  CHECK_THAT(refused.meta.message, Catch::Contains("install the newer version"));
+  CHECK(cluster.store(0)->identity.blank);
 }
 
 Task<void> finish_by_force(Cluster* cluster, std::optional<rpc::Struct>* answer) {
@@ -48,7 +66,8 @@ Task<void> finish_by_force(Cluster* cluster, std::optional<rpc::Struct>* answer)
   *answer = done.ok() ? *done->get<rpc::Struct>() : rpc::Struct();
 }
 
-TEST_CASE("a forced finish names an old mount as shut out only when its fence holds", "[upgrade]") {
+TEST_CASE_METHOD(AtTrialLevel, "a forced finish names an old mount as shut out only when its fence holds",
+                 "[upgrade]") {
   Cluster cluster(2);
   REQUIRE(make_filesystem(cluster, {last_release(), last_release()}, last_release()).ok());
   for (std::size_t i = 0; i < 2; ++i) cluster.store(i)->identity.release = own_release();
