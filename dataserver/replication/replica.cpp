@@ -341,7 +341,9 @@ ServedTask<SyncRequest> Replica::Impl::sync(SyncRequest request, Caller caller) 
     // What was acknowledged before the reboot may not be here again yet. A client sees that by the boot, and asks for
     // the ranges of its file: others may be without a source for long.
     const bool is_catching_up = node.completeness(range) == Completeness::Behind && !node.has_returned(range);
-    if (is_catching_up && caller.role != Role::Client)
+    // Position 0 vouches for no write. A primary asks for it to learn whether this disk is still full, and would go on
+    // refusing writes without an answer.
+    if (is_catching_up && caller.role != Role::Client && request.position > 0)
       co_return Error{ErrorCode::Unavailable, "catching up with the other replicas after a reboot"};
   }
   Result<HolderPosition> synced = co_await node.sync(request.position);

@@ -426,6 +426,26 @@ TEST_CASE("a write is refused while a copy has no room for what a restarted prim
   CHECK(ring.read(1, 5, 0)->bytes == filled(test_block_size(), 'b'));
 }
 
+TEST_CASE("writes go on when a full copy has room again while it catches up with another range", "[replica]") {
+  Ring ring;
+  REQUIRE(ring.become_ready());
+  sim::SimDisk& disk = ring.process(1).disk();
+  const std::uint64_t capacity = disk.capacity();
+  disk.set_capacity(disk.space()->total_bytes - disk.space()->free_bytes + store::StoreOptions().reserve_size / 2);
+  ring.world.run_for(1s);
+  REQUIRE(ring.write(5, 0, filled(test_block_size(), 'a')).ok());
+  REQUIRE(ring.write(5, 3, filled(test_block_size(), 'b')).code() == ErrorCode::NoSpace);
+  const Range written = range_of(0, ring.file(5).layout);
+  std::vector<store::RangeState>& states = ring.server(1).store->superblock().ranges;
+  const auto other = std::ranges::find_if(states, [&](const store::RangeState& one) { return one.range != written; });
+  REQUIRE(other != states.end());
+  other->behind = true;
+  disk.set_capacity(capacity);
+  ring.world.run_for(5s);
+  REQUIRE(other->behind);
+  CHECK(ring.write(5, 3, filled(test_block_size(), 'c')).ok());
+}
+
 TEST_CASE("a write waits for a copy that went away while its disk was full", "[replica]") {
   Ring ring;
   REQUIRE(ring.become_ready());
