@@ -96,7 +96,7 @@ bool only_reads(const Method& method) {
   constexpr std::array<std::string_view, 9> kVerbs{".get",  ".list",   ".locate", ".paths",  ".readlink",
                                                    ".stat", ".status", ".verify", ".members"};
   constexpr auto kNames = std::to_array<std::string_view>(
-      {"checkpoint.daily", "checkpoint.gone", "node.calls", "node.check", "node.known_cuts", "node.known_ring",
+      {"checkpoint.daily", "checkpoint.gone", "meta.conversion", "node.calls", "node.check", "node.conversion", "node.known_cuts", "node.known_ring",
        "node.pass_on", "node.unmended", "ns.block_paths", "ns.damaged", "ns.damaged_trash", "ns.loss",
        "surfstore.hasblocks", "surfstore.isCrashed", "surfstore.iscrashed", "surfstore.isLeader", "surfstore.isleader",
        "surfstore.ping", "surfstore.tester_getversion"});

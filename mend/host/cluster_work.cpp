@@ -243,10 +243,8 @@ Task<Result<ClusterView>> look_at_cluster(Servers* servers) {
   view.write_min = root.write_min;
   view.has_stripes = root.stripe_size != kBlockSizeDefault;
   view.is_migrating = root.following > 0;
-  // A filesystem of an earlier version cannot tell while it counts its files. Its settings stay as they are.
-  const Result<protocol::FolderReply> folder = co_await ask_about_root(servers, folder_op::Measure());
-  if (!folder.ok() && folder.code() != ErrorCode::Refused) co_return folder.error();
-  view.has_trash = !folder.ok() || folder->trash != 0;
+  MENDFS_CO_TRY(const protocol::FolderReply folder, co_await ask_about_root(servers, folder_op::Measure()));
+  view.has_trash = folder.trash != 0;
   co_return view;
 }
 

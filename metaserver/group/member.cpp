@@ -132,12 +132,19 @@ Result<void> Member::apply_one(LogIndex index, const raft::Entry& entry) {
     changed_.notify_all();
   }
   ColdReads* const cold = waiting_->tries < kColdTriesMax ? &waiting_->reads : nullptr;
+  const Level level_before = names().level();
   MENDFS_TRY(auto applied, apply_entry(names(), index, entry, cold));
   bytes_since_save_ += entry.bytes.size();
   tail_.add(index, entry, applied && is_worth_rescuing(applied->first.body));
   use_level(names().level());
-  // So the state shrinks too, and a restart does not replay the deletions. And it finds the new level at once.
-  if (applied && is_one_of<EndCensus, RaiseLevel>(applied->first.body)) bytes_since_save_ += options_.checkpoint_bytes;
+  // The state is saved soon, so that it shrinks, and a restart does not replay the deletions. A raised level is saved
+  // too, so that an older release refuses the directory as soon as it opens the state.
+  bool is_raised = false;
+  if (names().level() > level_before) {
+    MENDFS_TRY(const std::optional<ClusterRecord> cluster, names().cluster());
+    is_raised = cluster.has_value();
+  }
+  if (is_raised || (applied && is_one_of<EndCensus>(applied->first.body))) bytes_since_save_ += options_.checkpoint_bytes;
   if (applied && listener_ != nullptr)
     listener_->on_applied({entry.term, index}, applied->first, std::move(applied->second));
   return names().commit_if_due();

@@ -33,7 +33,7 @@ Task<Result<protocol::RescueCopies>> list_copies(Env& env, std::string dataserve
   Result<protocol::RescueCopies> listed = co_await protocol::call_control<protocol::ListRescueRequest>(
       env.network, std::move(address), request, env.loop.now() + timing::kControlTimeout);
   if (listed.ok()) co_return listed;
-  if (listed.reason() == Reason::NoSuchMethod)
+  if (listed.code() == ErrorCode::NotFound)
     co_return Error{ErrorCode::Refused,
                     fmt::format("the server at {} is no dataserver, or too old to have a metadata backup", dataserver)};
   co_return Error{ErrorCode::Unavailable,

@@ -185,8 +185,6 @@ struct ListReply {
 struct ListRequest {
   static constexpr MessageType kType = MessageType::List;
   using Reply = ListReply;
-  /// Version 1.0.0 sends this as `cuts_from`. If `above` is zero, it counts on getting all cuts.
-  static constexpr std::uint64_t kAllCutsFromZero = UINT64_MAX;
   static constexpr std::uint64_t kNoMoreCuts = UINT64_MAX - 1;
   std::uint64_t lists = 0;  // as FileRef::lists
   Range range{};

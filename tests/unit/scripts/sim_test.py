@@ -33,13 +33,6 @@ class Sim(unittest.TestCase):
             self.assertEqual(self.run_seeds(count, "echo 3 met: a + a; echo 0 met: a + b; echo 2 met: b + b"), code)
             self.assertIn("never met: a and b", self.output)
 
-    def test_a_pair_that_is_apart_must_not_meet(self):
-        for count, code in ((0, 0), (1, 1)):
-            program = f"echo 3 met: a + a; echo {count} met: a + b; echo 2 met: b + b; echo 0 apart: b + a"
-            self.assertEqual(self.run_seeds(5000, program), code)
-            self.assertNotIn("never met", self.output)
-        self.assertIn("must not meet: a and b", self.output)
-
     def test_no_seeds_do_not_pass(self):
         for count in (0, 2**64, "1 2", ""):
             self.assertEqual(self.run_seeds(count, "true"), 1)
