@@ -45,7 +45,6 @@ Result<fuse::MountPlan> make_plan(const fuse::WorkerSetup& setup) {
   plan.client.client_name = client_name(setup.mountpoint);
   plan.client.timeout = plan.options.timeout;
   plan.client.sync = plan.options.sync;
-  plan.client.dirsync = plan.options.dirsync;
   // The kernel refuses changes itself, until it is told otherwise (mount -o remount,rw).
   plan.client.noatime = plan.options.noatime || plan.options.read_only;
   plan.client.keep_pages = plan.options.auto_cache;

@@ -52,11 +52,8 @@ void releasedir(fuse_req_t request, fuse_ino_t, fuse_file_info* file) {
   });
 }
 
-void fsyncdir(fuse_req_t request, fuse_ino_t inode, int, fuse_file_info*) {
-  Requests::of(request).start(
-      request, [inode](Filesystem& fs) { return fs.sync_directory(inode); },
-      [](fuse_req_t answered) { fuse_reply_err(answered, 0); });
-}
+/// A change of a directory is durable as soon as the metaserver has answered it.
+void fsyncdir(fuse_req_t request, fuse_ino_t, int, fuse_file_info*) { fuse_reply_err(request, 0); }
 
 /// Its other groups are known only if /proc tells them.
 protocol::User user_of(fuse_req_t request) {

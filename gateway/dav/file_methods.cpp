@@ -52,9 +52,6 @@ Answer move_into_place(Call* call, Path from, Transfer transfer, Condition condi
   if (replaced.code() == ErrorCode::Exists) co_return new_name_is_taken();
   if (!replaced) co_return replaced.error();
   call->locks.remove_below(call->lock_path(transfer.to), Locks::Root::Stays);
-  transfer.to.pop_back();
-  MENDFS_CO_TRY(const protocol::Attributes folder, co_await call->tree.find(std::move(transfer.to)));
-  MENDFS_CO_TRY_VOID(co_await call->tree.in_time(call->tree.filesystem().sync_directory(folder.inode)));
   co_return Reply{*replaced ? 204u : 201u, {}, ""};
 }
 
@@ -121,7 +118,6 @@ Answer answer_put(Call& call) {
   MENDFS_CO_TRY_VOID(co_await call.check_if());
   if (std::optional<Reply> locked = call.begin_change(call.path, part)) co_return std::move(*locked);
   MENDFS_CO_TRY(const Stored stored, co_await call.home.uploads.put(std::move(draft), call.path, call.condition()));
-  MENDFS_CO_TRY_VOID(co_await call.tree.in_time(call.tree.filesystem().sync_directory(stored.directory)));
   Reply reply{stored.is_new ? 201u : 204u, {{"ETag", tag_of(stored.attributes)}}, ""};
   if (time) reply.fields.push_back({"X-OC-Mtime", "accepted"});
   co_return reply;

@@ -377,7 +377,6 @@ Task<Result<Stored>> Uploads::replace(Draft* draft, Path path, Condition conditi
   MENDFS_CO_TRY(const std::optional<protocol::Expected> expected, co_await tree_.check_condition(condition, place.now));
   const InodeNumber inode = draft->file_.inode;
   Stored stored;
-  stored.directory = place.directory.inode;
   stored.is_new = !place.now;
   if (place.now) MENDFS_CO_TRY_VOID(co_await copy_attributes(*place.now, inode));
   if (!place.now && draft->file_.mode) {

@@ -37,7 +37,6 @@ Task<Result<void>> copy_rights(Tree& tree, protocol::Attributes from, InodeNumbe
 
 struct Stored {
   protocol::Attributes attributes;
-  InodeNumber directory = 0;
   bool is_new = false;
   std::uint32_t version = 1;  // with Versions::Counted
 };

@@ -123,14 +123,11 @@ Task<Result<StatFsReply>> Filesystem::statfs(InodeNumber at) { return parts_->na
 Task<Result<FolderReply>> Filesystem::ask_folder(FolderRequest request) {
   return parts_->names.ask_folder(std::move(request), parts_->loop.now());
 }
-Task<Result<void>> Filesystem::sync_directory(InodeNumber inode) { return parts_->names.sync_directory(inode); }
 
 Task<Result<void>> Filesystem::sync_all() {
   const std::uint64_t reported = parts_->io.given_up_reported();
   const Result<void> files = co_await parts_->io.sync_all();
-  const Result<void> names = co_await parts_->names.sync_all();
   const Result<void> delivered = parts_->io.report_given_up(reported);
-  if (!names) co_return names;
   if (!delivered) co_return delivered;
   co_return files;
 }

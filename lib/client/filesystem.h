@@ -101,8 +101,8 @@ class Filesystem {
   Task<Result<protocol::StatFsReply>> statfs(InodeNumber at = 0);
   /// Sums, the trash and versions, for the user that the request names. A change is tried once: OutcomeUnknown.
   Task<Result<protocol::FolderReply>> ask_folder(protocol::FolderRequest request);
-  /// fsync of a directory, syncfs: what was changed before is durable afterwards.
-  Task<Result<void>> sync_directory(InodeNumber inode);
+  /// syncfs: what was written before is durable afterwards. A change of names or attributes is durable as soon as the
+  /// metaserver has answered it, so a directory needs no sync.
   Task<Result<void>> sync_all();
 
   /// How many bytes of the file use space. 0 only if none of them is data.

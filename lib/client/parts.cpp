@@ -76,7 +76,7 @@ MetaClient::Hooks Filesystem::Parts::meta_hooks() {
   from_meta.is_open = [this](InodeNumber inode) { return handles.is_open(inode); };
   from_meta.on_new_epoch = [this] {
     cache.reset();
-    kernel.kept_pages.forget_all();  // a power cut may have taken changes back, and their numbers with them
+    kernel.kept_pages.forget_all();  // a restore may have taken changes back, and their numbers with them
     watch.look_again_at_all(false);
     if (is_started) lock_calls.claim_all();
   };
@@ -225,7 +225,6 @@ Task<void> Filesystem::Parts::run_housekeeping() {
              (syncer.may_be_lost(file) ? kKeptIfMaybeLost : Duration(2 * timing::kDataSyncEvery));
     });
     inodes.rooms.forget_unused();
-    names.forget_durable();
     handles.forget_old_read_ahead();
     appends.give_back_unused();
     lock_decider.give_back_unused();

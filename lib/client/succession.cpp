@@ -44,7 +44,6 @@ Result<bool> Filesystem::Succession::read(Ledger& ledger) {
   MENDFS_TRY(files_, ledger.read<FileNote>());
   MENDFS_TRY(const auto handles, ledger.read<HandleNote>());
   MENDFS_TRY(auto locks, ledger.read<LocksNote>());
-  MENDFS_TRY(const auto directories, ledger.read<DirectoryNote>());
 
   parts_.note = mount.begin()->second;
   const std::uint64_t worker = ++parts_.note.worker;
@@ -60,7 +59,6 @@ Result<bool> Filesystem::Succession::read(Ledger& ledger) {
     std::erase_if(note.taken, [&](const LocksNote::Taken& taken) { return !handles.contains(taken.handle); });
     parts_.lock_table.inherit(inode, note);
   }
-  for (const auto& [inode, note] : directories) parts_.names.inherit(inode, note);
   std::set<InodeNumber> lost;
   for (const auto& [inode, note] : files_)
     if (note.has_queued) lost.insert(inode);
@@ -218,7 +216,7 @@ Task<Result<void>> Filesystem::Succession::report_for(SessionId dead) {
       const auto note = files_.find(known.inode);
       if (note == files_.end()) continue;
       note->second.attributes = known;
-      parts_.reporter.record_report(parts_.inodes.find(known.inode), known, {reply.epoch, reply.index});
+      parts_.reporter.record_report(parts_.inodes.find(known.inode), known, reply.epoch);
     }
   }
   std::set<InodeNumber> lost;

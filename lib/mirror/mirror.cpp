@@ -258,7 +258,6 @@ Task<Result<RolledBack>> rollback(Loop& loop, client::Filesystem& files, std::st
   MENDFS_CO_TRY(RolledBack done, co_await roll_back(folder, std::move(present), std::move(to), Purpose::RollBack));
   if (!was_partial) co_return done;
   MENDFS_CO_TRY_VOID(co_await remove_notes(folder));
-  MENDFS_CO_TRY_VOID(co_await files.sync_all());
   co_return done;
 }
 

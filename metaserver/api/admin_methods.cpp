@@ -176,7 +176,7 @@ Result<answers::ClusterStatus> AdminMethods::describe_ring() {
   out.cuts_pending = cuts_.pending_count();
   out.epoch = leading_.incarnation.epoch;
   out.index = leading_.member.applied();
-  out.durable_index = leading_.member.durable();
+  out.durable_index = leading_.member.applied();
   out.time_ns = leading_.loop.wall_now();
   out.read_only = leading_.read_only.reason();
   return out;

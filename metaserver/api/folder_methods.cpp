@@ -124,7 +124,7 @@ FolderMethods::Answer FolderMethods::handle(Subject& subject, folder_op::Set set
   if (!found) co_return nothing_there();
   if (set.settings.quota_bytes) co_await delegations_.until_summed(found->inode);
   Command::Body body = SetFolder{found->inode, set.settings};
-  MENDFS_CO_TRY_VOID(co_await leading_.commit_durable(std::move(body)));
+  MENDFS_CO_TRY_VOID(co_await leading_.commit(std::move(body)));
   MENDFS_CO_TRY_VOID(check_needs(subject, folder_op::Measure::kTraits.needs));
   co_return co_await handle(subject, folder_op::Measure());
 }

@@ -152,7 +152,6 @@ void FsMethods::add_to(rpc::MethodTable& methods) {
   add<TestLockRequest>(methods, "Says which lock would keep another one from being granted.");
   add<ClaimLocksRequest>(methods, "All locks that a session has, after a restart of the metaserver.");
   add<StatFsRequest>(methods, "Space and inodes of the filesystem.");
-  add<SyncMetaRequest>(methods, "Waits until a change survives a power cut.");
 }
 
 template <class Request>
@@ -195,7 +194,6 @@ Task<std::string> FsMethods::serve(std::string packed) {
   } else {
     reply.message = outcome.error().message;
   }
-  reply.durable = leading_.member.durable();
   reply.lists = lists_.newest_told();
   reply.time = leading_.loop.wall_now();
   if (const Result<SnapshotTotals> totals = leading_.names.snapshot_totals(); totals.ok())
@@ -234,15 +232,6 @@ Task<Result<Outcome>> FsMethods::answer(Request request) {
     Outcome outcome;
     outcome.body = pack(changes);
     co_return outcome;
-  } else if constexpr (std::is_same_v<Request, SyncMetaRequest>) {
-    if (request.index > 0) {
-      MENDFS_CO_TRY(const bool is_kept, leading_.names.has_kept(request.index, request.epoch));
-      if (!is_kept || request.index > leading_.member.applied())
-        co_return Error{ErrorCode::Stale, "this change was lost with the end of the log in a power cut"};
-    }
-    MENDFS_CO_TRY_VOID(
-        co_await leading_.submitter.sync(request.index == 0 ? leading_.member.applied() : request.index));
-    co_return Outcome{};
   } else if constexpr (std::is_same_v<Request, OpenRequest>) {
     Result<OpenRequest::Answer> found = read(request);
     // A file that counts as written elsewhere cannot be mapped, for as long as the new descriptor is open.

@@ -38,7 +38,7 @@ void GatewayTable::add_to(rpc::MethodTable& methods) {
 
 Task<Result<Outcome>> GatewayTable::change(Command::Body command) {
   MENDFS_CO_TRY_VOID(leading_.read_only.check());
-  Result<Outcome> outcome = co_await leading_.submitter.submit_durable(std::move(command));
+  Result<Outcome> outcome = co_await leading_.submitter.submit(std::move(command));
   MENDFS_CO_TRY_VOID(refusal_of(outcome));
   co_await sleep_until(leading_.loop, told_at_ + protocol::kUserTableLease);
   co_return outcome;

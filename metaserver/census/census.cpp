@@ -42,7 +42,7 @@ Result<void> Census::check_ready() const {
         return Error{ErrorCode::Unavailable, fmt::format("dataserver {} is being rebuilt", holder.slot)};
     }
   }
-  // Until all mounts have called, one of them may be writing a file whose creation was lost.
+  // Until all mounts have called, one of them may be writing a file whose creation a restore has undone.
   MENDFS_TRY(const bool are_back, leading_.names.are_marks_back());
   if (!are_back) return Error{ErrorCode::Unavailable, "not all mounts have called since the metaserver started"};
   return {};
@@ -81,7 +81,6 @@ Task<Result<void>> Census::patiently(Step step) {
 Task<Result<void>> Census::read_numbers() {
   MENDFS_CO_TRY(std::unique_ptr<ColdView> view, leading_.member.view_state());
   MENDFS_CO_TRY(NumberWalk walk, NumberWalk::begin(leading_.names, std::move(view)));
-  const std::uint64_t index = leading_.names.applied_index();
   result_.epoch = leading_.incarnation.epoch;
   while (!walk.is_done()) {
     MENDFS_CO_TRY_VOID(co_await walk.step());
@@ -90,8 +89,7 @@ Task<Result<void>> Census::read_numbers() {
   numbers_ = walk.take();
   result_.given_up = numbers_.given_up;
   result_.inodes = numbers_.inode_count;
-  // A power cut must not bring back an inode whose number dataservers know as dead.
-  co_return co_await leading_.submitter.sync(index);
+  co_return Result<void>();
 }
 
 template <class Request>

@@ -16,7 +16,7 @@ struct CensusFacts {
   std::int64_t given_up = 0;  // numbers, since the last census
   bool is_quiet = false;      // none since the last look
   std::uint64_t inodes = 0;
-  bool is_new_epoch = false;  // a power cut or a restore may have come before it
+  bool is_new_epoch = false;  // a restore may have come before it
   Duration since_last{};      // since this leader's last census, or its start
 };
 /// A census takes time for each inode. So it is due soon only when many have gone, compared with those that are left.

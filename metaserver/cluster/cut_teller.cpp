@@ -110,11 +110,6 @@ Result<void> CutTeller::refresh_holders() {
 
 Task<Result<protocol::CutsReply>> CutTeller::send(Slot slot, std::vector<protocol::CutRecord> records,
                                                   bool frees_snapshots) {
-  // A truncate that adds to a file is answered before it is durable. One that a power cut takes must stay unknown.
-  std::uint64_t truncated_at = 0;
-  for (const protocol::CutRecord& record : records)
-    if (record.truncate) truncated_at = std::max(truncated_at, record.truncate->index);
-  if (truncated_at > 0) MENDFS_CO_TRY_VOID(co_await leading_.submitter.sync(truncated_at));
   protocol::CutsRequest request{.cluster = ring_->cluster.cluster,
                                 .start = leading_.incarnation.start,
                                 .records = std::move(records),
@@ -206,8 +201,6 @@ Task<Result<void>> CutTeller::until_moved(InodeNumber inode) {
   const Result<InodeNumber> copy = leading_.names.untold_move(inode);
   if (!copy.ok() || *copy == 0) co_return Result<void>();
   const Time deadline = leading_.loop.now() + timing::kMetaCallTimeout * 4 / 5;
-  // A power cut must not take the move back once somebody has written to the new place.
-  MENDFS_CO_TRY_VOID(co_await leading_.submitter.sync(leading_.member.applied()));
   const bool is_told = co_await until_not(&CutTeller::is_move_awaited, inode, deadline);
   if (is_told) co_return Result<void>();
   co_return Error{ErrorCode::Unavailable,

@@ -148,7 +148,7 @@ Task<bool> Heartbeats::call_short(Slot slot) {
   const Result<InodeNumber> inode_high = leading_.names.inode_high();
   if (!inode_high.ok()) co_return false;
   const protocol::ShortHeartbeatRequest request{.start = leading_.incarnation.start,
-                                                .durable_index = leading_.member.durable(),
+                                                .durable_index = leading_.member.applied(),
                                                 .inode_high = *inode_high,
                                                 .heard_start = view.last->start_id,
                                                 .heard_clock = view.last->clock};
@@ -204,7 +204,7 @@ Result<protocol::HeartbeatRequest> Heartbeats::make_heartbeat(Slot slot) {
   facts.place = leading_.incarnation.place;
   // The first call of this start tells no more than it began with, so the answer shows what others have told.
   facts.durable_index =
-      leading_.map.watch()->view(slot).last ? leading_.member.durable() : leading_.incarnation.recovered;
+      leading_.map.watch()->view(slot).last ? leading_.member.applied() : leading_.incarnation.recovered;
   MENDFS_TRY(facts.inode_high, leading_.names.inode_high());
   MENDFS_TRY(facts.fences, leading_.names.fences_above(leading_.map.watch()->fence_known(slot)));
   // An emptied store need not know every session that ever was; those fenced longest ago have given up.
@@ -233,7 +233,7 @@ Task<bool> Heartbeats::handle_heartbeat(Slot slot, const protocol::HeartbeatRequ
   if (std::holds_alternative<ConfirmGeneration>(*step))
     leading_.env.log.info("a new store is complete and takes the place of the one before slot={} generation={}", slot,
                           to_string(reply.identity.generation));
-  const Result<Outcome> outcome = co_await leading_.submitter.submit_durable(std::move(*step));
+  const Result<Outcome> outcome = co_await leading_.submitter.submit(std::move(*step));
   leading_.map.changed().notify_all();
   const Result<void> refused = refusal_of(outcome);
   if (!refused.ok())

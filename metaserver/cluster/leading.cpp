@@ -20,9 +20,4 @@ Task<Result<void>> Leading::commit(Command::Body command) {
   co_return refusal_of(outcome);
 }
 
-Task<Result<void>> Leading::commit_durable(Command::Body command) {
-  const Result<Outcome> outcome = co_await submitter.submit_durable(std::move(command));
-  co_return refusal_of(outcome);
-}
-
 }  // namespace mendfs::metaserver

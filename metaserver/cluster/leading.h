@@ -20,10 +20,8 @@ namespace mendfs::metaserver {
 struct Leading {
   Leading(Env& its_env, Member& its_member, raft::Term term, Incarnation its_incarnation);
 
-  /// Logs the command and applies it. A refusal is an error too. Whoever needs the command's reply calls `submitter`.
+  /// Logs the command durably and applies it. A refusal is an error too. Whoever needs the reply calls `submitter`.
   Task<Result<void>> commit(Command::Body command);
-  /// Does the same, and waits until the command survives a power cut.
-  Task<Result<void>> commit_durable(Command::Body command);
 
   Env& env;
   Loop& loop;

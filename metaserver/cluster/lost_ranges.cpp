@@ -35,7 +35,7 @@ Task<Result<void>> LostRanges::declare(std::vector<Range> ranges) {
           fmt::format("placement group {} is not lost: a replica is complete, still looking, or down", number)};
   }
   Command::Body body = DeclareLost{.ranges = ranges};
-  MENDFS_CO_TRY_VOID(co_await leading_.commit_durable(std::move(body)));
+  MENDFS_CO_TRY_VOID(co_await leading_.commit(std::move(body)));
   for (const Range range : ranges)
     leading_.env.log.error(
         "a placement group is declared lost: blocks that none of its replicas has read as errors range={}",

@@ -66,7 +66,7 @@ Task<Result<void>> SlotMover::move(SlotMove move, protocol::ReserveReply found) 
   const SlotView present = co_await look_at(move.slot, before);
   MENDFS_CO_TRY_VOID(check_move(move, **ring, present, found));
   Command::Body body = MoveSlot{.slot = move.slot, .address = move.address};
-  MENDFS_CO_TRY_VOID(co_await leading_.commit_durable(std::move(body)));
+  MENDFS_CO_TRY_VOID(co_await leading_.commit(std::move(body)));
   leading_.env.log.info("a dataserver has moved slot={} address={} before={}", move.slot, move.address, before);
   heartbeats_.call_all_now();
   co_return Result<void>();

@@ -72,7 +72,7 @@ Task<Result<void>> StaleMetadata::begin_after_loss(Poll poll) {
   leading_.incarnation.epoch = highest + 1;
   leading_.submitter.set_epoch(leading_.incarnation.epoch);
   Command::Body body = BeginEpoch{.start = leading_.incarnation.start, .fence_last = fence};
-  MENDFS_CO_TRY_VOID(co_await leading_.commit_durable(std::move(body)));
+  MENDFS_CO_TRY_VOID(co_await leading_.commit(std::move(body)));
   leading_.feed.begin(leading_.incarnation.epoch, leading_.names.applied_index());
   MENDFS_CO_TRY_VOID(co_await log_loss(told, false));
   MENDFS_ASSERT(!is_behind(told));  // or the next heartbeat would stop all changes again
@@ -85,7 +85,7 @@ Task<Result<void>> StaleMetadata::begin_after_loss(Poll poll) {
 Task<Result<void>> StaleMetadata::log_loss(LogIndex told, bool is_late) {
   accepted_loss_ = std::max(accepted_loss_, told);
   Command::Body body = AcceptLoss{.told = accepted_loss_, .is_late = is_late};
-  co_return co_await leading_.commit_durable(std::move(body));
+  co_return co_await leading_.commit(std::move(body));
 }
 
 }  // namespace mendfs::metaserver

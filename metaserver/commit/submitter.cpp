@@ -1,10 +1,10 @@
 #include "metaserver/commit/submitter.h"
 
 #include <algorithm>
+#include <chrono>
 #include <utility>
 
 #include "base/assert.h"
-#include "protocol/common/timing.h"
 
 namespace mendfs::metaserver {
 namespace {
@@ -13,8 +13,8 @@ namespace {
 constexpr std::size_t kBatchCountMax = 256;
 /// No command of ours is larger: the greatest carries an extended attribute.
 constexpr std::size_t kCommandSizeMax = 1u << 20;
-/// Leaves the rest of kMetaLogSyncMax to the device.
-constexpr auto kSyncDelay = timing::kMetaLogSyncMax / 2;
+/// While commands wait behind a sync, the submitter looks so often whether that sync has found the disk full.
+constexpr auto kFullLogLookEvery = std::chrono::milliseconds(200);
 
 /// Whether it changes what other sessions see at once: not who writes a file, nor when it was read.
 bool is_shown(const Command::Body& body) {
@@ -51,25 +51,19 @@ InodeNumber answered_inode(const Command::Body& body) {
       body);
 }
 
-}  // namespace
-
-bool must_be_durable_first(const Command::Body& body) {
-  if (is_one_of<StartEpoch, BeginEpoch, RaiseLevel, AcceptRestore, CreateCluster, GrantTerm, ConfirmTerm,
-                ConfirmGeneration, DeclareLost, MoveSlot, FenceSession, DeleteInode, MoveData,
-                protocol::AbandonRequest>(body))
-    return true;
-  // Seals, and what becomes of layers.
-  if (is_one_of<ThawFile, TidyLayer, EndMerge, TakePlace, protocol::CloneRequest, TakeSnapshot>(body)) return true;
-  if (const auto* advance = std::get_if<AdvanceSnapshot>(&body)) return advance->step != AdvanceSnapshot::Step::Free;
-  // Where they are, and who holds what.
-  if (is_one_of<MakeCluster, AddServer, RemoveServer, SetHolders, RenewRings, SetRedundancy, TakeRing, LimitCopies,
-                EndRings>(body))
-    return true;
-  if (const auto* pool = std::get_if<SetPool>(&body)) return !pool->added.empty();
-  if (const auto* recovered = std::get_if<RecoverSize>(&body)) return recovered->has_strays;  // they may be cut off
-  const auto* change = std::get_if<SetAttributes>(&body);
-  return change != nullptr && change->may_cut;
+/// Whether the command is a further attempt of one of these calls.
+bool repeats_any(const Command::Body& body, const std::vector<protocol::CallHeader>& calls) {
+  const protocol::CallHeader* const own = call_of(body);
+  return own != nullptr && std::ranges::any_of(calls, [own](const protocol::CallHeader& call) {
+           return call.session == own->session && call.sequence == own->sequence;
+         });
 }
+
+Error disk_is_full(const std::string& detail) {
+  return {ErrorCode::NoSpace, "the metaserver's disk is full: " + detail};
+}
+
+}  // namespace
 
 Submitter::Submitter(Loop& loop, Member& member, ChangeFeed& feed, raft::Term term)
     : loop_(loop), member_(member), feed_(feed), term_(term), news_(loop) {
@@ -100,27 +94,12 @@ Task<Result<Outcome>> Submitter::submit(Command::Body body) {
   co_return co_await future;
 }
 
-Task<Result<Outcome>> Submitter::submit_durable(Command::Body body) {
-  Result<Outcome> outcome = co_await submit(std::move(body));
-  if (!outcome.ok()) co_return outcome;
-  MENDFS_CO_TRY_VOID(co_await sync(member_.applied()));
-  co_return outcome;
-}
-
 Task<Result<void>> Submitter::raise_level(Level level) {
   if (level <= member_.names().level()) co_return Result<void>();
   if (level > newest_level()) co_return too_new("the filesystem", level);
   Command::Body body = RaiseLevel{level};
-  const Result<Outcome> outcome = co_await submit_durable(std::move(body));
+  const Result<Outcome> outcome = co_await submit(std::move(body));
   co_return refusal_of(outcome);
-}
-
-Task<Result<void>> Submitter::sync(LogIndex index) {
-  if (failure()) co_return unavailable();
-  const Result<void> synced = co_await member_.sync(index);
-  if (synced.ok()) co_return synced;
-  fail(synced.error());
-  co_return unavailable();
 }
 
 Task<void> Submitter::run() {
@@ -129,8 +108,12 @@ Task<void> Submitter::run() {
       for (const Pending& pending : std::exchange(queue_, {})) pending.answer.set(unavailable());
       for (const Answer& answer : std::exchange(under_way_, {})) answer.set(unavailable());
     }
-    if (queue_.empty() || !may_propose()) {
+    if (queue_.empty()) {
       (void)co_await news_.next();
+      continue;
+    }
+    if (!may_propose()) {
+      co_await wait_for_batch();
       continue;
     }
     // A batch costs the other members the same, however large it is: what has arrived by now comes too.
@@ -143,6 +126,23 @@ Task<void> Submitter::run() {
 /// Alone, it makes sure that its log has room, which holds for one batch at a time.
 bool Submitter::may_propose() const {
   return member_.is_alone() ? under_way_.empty() : under_way_.size() < kBatchCountMax;
+}
+
+/// Waits for news while earlier commands are under way.
+///
+/// On some filesystems only the sync finds out that the disk is full. The batch under way is in the log by then, so it
+/// has to wait for space. A metaserver that is alone refuses the commands behind it, unless one repeats a call of that
+/// batch: its client would take the refusal for the outcome of a change that is still going to happen.
+Task<void> Submitter::wait_for_batch() {
+  auto news = news_.next();
+  (void)co_await news.until(loop_.now() + kFullLogLookEvery);
+  if (!member_.is_alone() || !member_.waits_for_space()) co_return;
+  for (Pending& pending : std::exchange(queue_, {})) {
+    if (repeats_any(pending.body, last_calls_))
+      queue_.push_back(std::move(pending));
+    else
+      pending.answer.set(disk_is_full("the command log waits for space"));
+  }
 }
 
 Submitter::Batch Submitter::take_batch() {
@@ -167,7 +167,7 @@ Submitter::Batch Submitter::take_batch() {
       break;
     }
     batch.bytes += entry.size();
-    batch.durable_first = batch.durable_first || must_be_durable_first(command.body);
+    if (const protocol::CallHeader* call = call_of(command)) batch.calls.push_back(*call);
     batch.sizes.push_back(entry.size());
     batch.entries.push_back(std::move(entry));
     batch.answers.push_back(std::move(queue_.front().answer));
@@ -182,15 +182,15 @@ Task<void> Submitter::propose(Batch batch) {
   Result<void> refused;
   if (member_.is_alone()) refused = co_await member_.make_room(std::move(batch.sizes));
   if (refused.code() == ErrorCode::NoSpace)
-    refused = Error{ErrorCode::NoSpace, "the metaserver's disk is full: " + refused.error().message};
+    refused = disk_is_full(refused.error().message);
   else if (!refused.ok())
     fail(refused.error());
   if (failure()) refused = unavailable();
   if (refused.ok()) {
-    // First: alone, they may come back before Member::propose() has ended.
+    // This comes first, because nothing forbids a store to end before Member::propose() returns.
     under_way_.insert(under_way_.end(), batch.answers.begin(), batch.answers.end());
-    const auto survives = batch.durable_first ? raft::Survives::PowerCut : raft::Survives::Kill;
-    const Result<LogIndex> proposed = member_.propose(std::move(batch.entries), survives);
+    last_calls_ = std::move(batch.calls);
+    const Result<LogIndex> proposed = member_.propose(std::move(batch.entries));
     if (proposed.ok()) co_return;
     under_way_.erase(under_way_.end() - std::ssize(batch.answers), under_way_.end());
     refused = proposed.error();
@@ -210,8 +210,6 @@ void Submitter::on_applied(raft::EntryId entry, const Command& command, Outcome 
   under_way_.front().set(std::move(outcome));
   under_way_.pop_front();
   if (!queue_.empty()) news_.notify_all();
-  if (!under_way_.empty()) return;
-  if (!sync_planned_ && member_.durable() < member_.applied()) scope_.spawn(sync_soon());
 }
 
 void Submitter::on_failed() { news_.notify_all(); }
@@ -225,13 +223,6 @@ void Submitter::tell_feed(LogIndex index, const Command& command, const Outcome&
   feed_.add(index, origin, outcome.touched, is_awaited && is_shown(command.body));
   const InodeNumber inode = answered_inode(command.body);
   if (call != nullptr && inode != 0) feed_.audience().tell(origin, inode, index);
-}
-
-Task<void> Submitter::sync_soon() {
-  sync_planned_ = true;
-  co_await sleep_for(loop_, kSyncDelay);
-  sync_planned_ = false;
-  if (!failure()) (void)co_await sync(member_.applied());
 }
 
 }  // namespace mendfs::metaserver

@@ -2,12 +2,11 @@
 //
 //   submit -> queue -> Member::propose -> (on the devices of a majority) -> on_applied -> answer
 //
-// In a group, the next batch sets out while earlier ones are under way. Those that meet at a device share its sync.
+// A command is applied and answered only when it survives a power cut, whatever the size of the group. In a larger
+// group, the next batch sets out while earlier ones are under way, and those that meet at a device share its sync. A
+// metaserver that is alone has one batch under way, and the commands that arrive during its sync form the next one.
 //
-// A metaserver that is alone answers before it syncs its log, which it does in the background a moment later. It syncs
-// first before a command is applied that dataservers will be told of (a term, a fence, a shrink), since what they have
-// recorded cannot be taken back; and for submit_durable() before the answer. A failure of log or store is final:
-// everything is answered Unavailable from then on.
+// A failure of log or store is final: everything is answered Unavailable from then on.
 #pragma once
 
 #include <cstdint>
@@ -22,9 +21,6 @@
 #include "metaserver/group/member.h"
 
 namespace mendfs::metaserver {
-
-/// Dataservers are told of it as soon as it is applied, and cannot take back what they have recorded.
-bool must_be_durable_first(const Command::Body& body);
 
 /// The error of a submitted command, whether it was refused or could not be logged.
 inline Result<void> refusal_of(const Result<Outcome>& outcome) {
@@ -43,14 +39,10 @@ class Submitter final : private Member::Listener {
   /// Of this start: goes into every command.
   void set_epoch(std::uint64_t epoch) { epoch_ = epoch; }
 
-  /// Answered once the command is logged and applied. Errors: NoSpace; Unavailable: nothing has happened.
+  /// Answered once the command is durable and applied. Errors: NoSpace; Unavailable: nothing has happened.
   Task<Result<Outcome>> submit(Command::Body body);
-  /// The same, and it survives a power cut.
-  Task<Result<Outcome>> submit_durable(Command::Body body);
   /// The filesystem has this level at least from now on, for good. Refused: this program does not know it.
   Task<Result<void>> raise_level(Level level);
-  /// Waits until entries up to `index` survive a power cut.
-  Task<Result<void>> sync(LogIndex index);
 
   /// Rises with each command that may have changed what heartbeats tell: the dataservers' records, who holds what, the
   /// fences. What is done to files leaves it as it is.
@@ -73,18 +65,18 @@ class Submitter final : private Member::Listener {
     std::vector<std::string> entries;
     std::vector<std::size_t> sizes;
     std::deque<Answer> answers;
+    std::vector<protocol::CallHeader> calls;  // of the commands that clients have sent
     std::size_t bytes = 0;
-    bool durable_first = false;
   };
 
   Task<void> run();
   Batch take_batch();
   bool may_propose() const;
+  Task<void> wait_for_batch();
   Task<void> propose(Batch batch);
   void on_applied(raft::EntryId entry, const Command& command, Outcome outcome) override;
   void on_failed() override;
   void tell_feed(LogIndex index, const Command& command, const Outcome& outcome);
-  Task<void> sync_soon();
   Error unavailable() const;
 
   Loop& loop_;
@@ -97,7 +89,8 @@ class Submitter final : private Member::Listener {
   std::deque<Pending> queue_;
   std::deque<Answer> under_way_;  // proposed, in the order of the log
   Signal news_;                   // either has changed, or the server has failed
-  bool sync_planned_ = false;
+  /// The calls of clients in the batch that was proposed last.
+  std::vector<protocol::CallHeader> last_calls_;
   Scope scope_;  // last: its coroutines use all of the above
 };
 

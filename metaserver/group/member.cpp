@@ -72,9 +72,7 @@ void Member::listen(Listener* listener) {
 
 Task<Result<void>> Member::make_room(std::vector<std::size_t> sizes) { return replica_->make_room(std::move(sizes)); }
 
-Result<LogIndex> Member::propose(std::vector<std::string> commands, raft::Survives survives) {
-  return replica_->propose(std::move(commands), survives);
-}
+Result<LogIndex> Member::propose(std::vector<std::string> commands) { return replica_->propose(std::move(commands)); }
 
 Task<Result<void>> Member::confirm_leading(raft::Proof proof) {
   if (is_alone()) co_return Result<void>();
@@ -83,13 +81,6 @@ Task<Result<void>> Member::confirm_leading(raft::Proof proof) {
 
 bool Member::is_alone() const {
   return member_count_ == 1 && replica_ && replica_->configuration().members.size() == 1;
-}
-
-LogIndex Member::durable() { return member_count_ == 1 ? std::min(applied(), log_->durable()) : applied(); }
-
-Task<Result<void>> Member::sync(LogIndex index) {
-  if (member_count_ != 1) co_return Result<void>();
-  co_return co_await log_->sync(std::min(index, log_->accepted()));
 }
 
 void Member::on_standing(const raft::Standing& standing) {
@@ -144,7 +135,8 @@ Result<void> Member::apply_one(LogIndex index, const raft::Entry& entry) {
     MENDFS_TRY(const std::optional<ClusterRecord> cluster, names().cluster());
     is_raised = cluster.has_value();
   }
-  if (is_raised || (applied && is_one_of<EndCensus>(applied->first.body))) bytes_since_save_ += options_.checkpoint_bytes;
+  if (is_raised || (applied && is_one_of<EndCensus>(applied->first.body)))
+    bytes_since_save_ += options_.checkpoint_bytes;
   if (applied && listener_ != nullptr)
     listener_->on_applied({entry.term, index}, applied->first, std::move(applied->second));
   return names().commit_if_due();
@@ -187,7 +179,6 @@ Task<void> Member::save_when_due() {
 
 Task<Result<void>> Member::save_at_end() {
   if (failure_) co_return *failure_;
-  MENDFS_CO_TRY_VOID(co_await sync(applied()));
   if (state_.kv().unflushed_size() > kQuickSaveSize) co_return Result<void>();
   co_return co_await save();
 }
@@ -227,12 +218,6 @@ Task<Result<void>> Member::end_restore() {
 /// entries while its device still has those of an old leader in their places.
 Task<Result<void>> Member::until_logged() {
   for (;;) {
-    if (is_alone()) {
-      // Most of the log goes to the device while requests go on; what came meanwhile is little, and must not grow again
-      // before the store fixes what it will flush.
-      MENDFS_CO_TRY_VOID(co_await log_->sync(log_->accepted()));
-      if (is_alone()) MENDFS_CO_TRY_VOID(log_->sync_now());
-    }
     if (applied() <= std::min(log_->durable(), replica_->stored_through())) co_return Result<void>();
     // The log begins anew behind a snapshot, and no start uses this state any more.
     if (is_installing_) co_return Result<void>();

@@ -93,19 +93,19 @@ class Member final : private raft::StateMachine {
   /// Nothing takes the place of names() while somebody listens.
   void listen(Listener* listener);
 
-  /// Whether it is the only member: then nobody else can lead, and it answers before it syncs.
+  /// Whether it is the only member: then nobody else can lead.
   bool is_alone() const;
   /// Of the commands that are proposed at once. A batch lies in one segment of the log.
   std::uint64_t batch_size_max() const { return options_.log_segment_size / 8; }
   Task<Result<void>> make_room(std::vector<std::size_t> sizes);
-  Result<LogIndex> propose(std::vector<std::string> commands, raft::Survives survives);
+  /// Whether commands that were proposed wait because the sync of the log has found the disk full.
+  bool waits_for_space() const { return log_->waits_for_space(); }
+  Result<LogIndex> propose(std::vector<std::string> commands);
   /// Waits until it is sure that no other member leads: what was read from names() before may be answered.
   Task<Result<void>> confirm_leading(raft::Proof proof = raft::Proof::Lease);
 
+  /// An entry is applied only when a majority has synced it, so all entries up to this one survive a power cut.
   LogIndex applied() { return names().applied_index(); }
-  /// Changes up to this one survive a power cut.
-  LogIndex durable();
-  Task<Result<void>> sync(LogIndex index);
   /// It ends with applied(). After a conversion it may begin with entries of an earlier level. A rescue copy takes
   /// those like any others, because a restore applies each entry at the level of the state before it.
   LogTail& tail() { return tail_; }

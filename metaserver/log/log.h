@@ -40,8 +40,6 @@ class CommandLog {
   /// Answered once every entry up to `index` survives a power cut; on a full disk that takes until there is space, and
   /// append() answers NoSpace meanwhile. An error is final: stop the server. Requires: index <= accepted().
   virtual Task<Result<void>> sync(LogIndex index) = 0;
-  /// sync() of all there is, blocking the loop: for the few entries before a checkpoint. NoSpace is not final.
-  virtual Result<void> sync_now() = 0;
 
   /// The greatest index accepted, and the greatest that survives a power cut; 0: none.
   virtual LogIndex accepted() const = 0;

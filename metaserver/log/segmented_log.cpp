@@ -146,7 +146,6 @@ Task<Result<void>> SegmentedLog::sync(LogIndex index) {
     // Entries that are not durable are all in the last segment; it stays open while this waits.
     const std::shared_ptr<File> file = segments_.rbegin()->second.file;
     const std::uint64_t end = segments_.rbegin()->second.end;
-    const std::uint64_t doubts = doubts_;
     Result<void> synced = write_doubtful();
     if (synced.ok()) synced = co_await file->sync();
     if (synced.code() == ErrorCode::NoSpace && durable_ < target) {
@@ -154,25 +153,11 @@ Task<Result<void>> SegmentedLog::sync(LogIndex index) {
       co_await sleep_for(world_.loop, kSpacePause);
     } else if (!synced.ok()) {
       co_return fail({ErrorCode::Io, synced.error().message});
-    } else if (doubts_ == doubts && durable_ < target) {
+    } else if (durable_ < target) {
       settle(target, segments_.rbegin()->second.end - end);
     }
   }
   co_return Result<void>();
-}
-
-Result<void> SegmentedLog::sync_now() {
-  if (failed_) return *failed_;
-  if (durable_ == accepted_) return {};
-  Result<void> synced = write_doubtful();
-  if (synced.ok()) synced = segments_.rbegin()->second.file->sync_now();
-  if (synced.code() == ErrorCode::NoSpace) {
-    doubt(synced.error());
-    return synced;
-  }
-  if (!synced.ok()) return fail(synced.error());
-  settle(accepted_, 0);
-  return {};
 }
 
 /// Entries up to `index` are durable, and all but the last `left` bytes of the last segment.

@@ -47,9 +47,10 @@ class SegmentedLog : public CommandLog {
   Task<Result<void>> append(LogIndex first, std::vector<std::string> entries) override;
   Task<Result<void>> make_room(std::vector<std::size_t> sizes) override;
   Task<Result<void>> sync(LogIndex index) override;
-  Result<void> sync_now() override;
   LogIndex accepted() const override { return accepted_; }
   LogIndex durable() const override { return durable_; }
+  /// Whether a sync has found the disk full, and is being repeated until there is space.
+  bool waits_for_space() const { return doubts_ > 0; }
   LogIndex first() const override;
   /// The first entry of the last `count` segments, or of all.
   LogIndex first_of_last(std::size_t count) const;

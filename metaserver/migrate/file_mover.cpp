@@ -64,15 +64,11 @@ FileMover::~FileMover() = default;
 Task<void> FileMover::begin() {
   const Result<std::vector<OpenSessionInfo>> open = leading_.names.open_sessions();
   if (!open.ok()) co_return;
-  bool may_write = false;
-  for (const OpenSessionInfo& session : *open) {
-    if (session.client_name == kMoverName)
-      (void)co_await sessions_.close(session.session);
-    else
-      may_write = true;
-  }
-  // A power cut may have taken the news that they have files open for writing. By then they have said it again.
-  if (may_write) co_await sleep_for(leading_.loop, timing::kSessionLease + timing::kSessionRenew);
+  for (const OpenSessionInfo& session : *open)
+    if (session.client_name == kMoverName) (void)co_await sessions_.close(session.session);
+  // A restore may have taken write marks. After this time, each mount has set them again or has lost its session.
+  const Result<bool> are_back = leading_.names.are_marks_back();
+  if (!are_back.ok() || !*are_back) co_await sleep_for(leading_.loop, timing::kSessionLease + timing::kSessionRenew);
 }
 
 Task<Result<void>> FileMover::mount() {
@@ -116,8 +112,7 @@ Task<Result<void>> FileMover::move(InodeNumber inode, RingNumber ring, std::uint
   MENDFS_CO_TRY(const protocol::Attributes before, leading_.names.attributes(inode));
   MENDFS_CO_TRY_VOID(co_await mount());
   Command::Body body = MakeCopy{.of = inode, .ring = ring, .stripe_blocks = stripe_blocks};
-  // Else a power cut may leave bytes on dataservers that nobody knows.
-  const Result<Outcome> made = co_await leading_.submitter.submit_durable(std::move(body));
+  const Result<Outcome> made = co_await leading_.submitter.submit(std::move(body));
   MENDFS_CO_TRY_VOID(refusal_of(made));
   MENDFS_CO_TRY(const protocol::Attributes target, unpack<protocol::Attributes>(made->body));
   OpenFlags writing;

@@ -198,8 +198,8 @@ class Namespace {
   Result<AcceptedLoss> accepted_loss();
   /// Zeros if there was none, or if it is accepted.
   Result<RestoreRecord> last_restore();
-  /// Whether the entry that was logged under this number in this epoch is, or will be, part of the state: if not, a
-  /// power cut took it, and another one may have its number.
+  /// Whether the entry that was logged under this number in this epoch is, or will be, part of the state: if not, it
+  /// was lost, as by a restore, and another one may have its number.
   Result<bool> has_kept(std::uint64_t index, std::uint64_t epoch);
 
   // The dataservers, their terms and who holds what. Nothing before MakeCluster.
@@ -281,7 +281,7 @@ class Namespace {
   Result<std::vector<std::uint64_t>> layer_references(InodeNumber inode);
   /// Whether the size and the bytes of a frozen copy are final (commands/frozen_copies.h).
   Result<bool> is_settled(InodeNumber copy);
-  /// A power cut may have taken write marks. Whether all sessions have set theirs again since this start.
+  /// A restore may have taken write marks. Returns whether all sessions have set theirs again since the last one.
   Result<bool> are_marks_back();
   Result<bool> has_write_marks();
   /// Returns true if the session has any file open for writing.

@@ -102,7 +102,7 @@ Task<Result<void>> ClusterCreator::create(FirstMount mount) {
   leading_.env.log.info("a new filesystem is made cluster={} dataservers={}", to_string(command.cluster),
                         command.slots.size());
   Command::Body body = std::move(command);
-  MENDFS_CO_TRY_VOID(co_await leading_.commit_durable(std::move(body)));
+  MENDFS_CO_TRY_VOID(co_await leading_.commit(std::move(body)));
   MENDFS_CO_TRY_VOID(heartbeats_.start());
   co_await until_adopted(leading_.loop.now() + timing::kHeartbeatTimeout);
   co_return Result<void>();

@@ -93,7 +93,7 @@ Task<bool> HolderKeeper::change_lists(const RingState* ring) {
   for (const SetHolders::Change& change : changes)
     MENDFS_ASSERT(ring->lists->find(change.range) != nullptr && !change.holders.empty());
   Command::Body body = std::move(command);
-  const Result<void> refused = co_await leading_.commit_durable(std::move(body));
+  const Result<void> refused = co_await leading_.commit(std::move(body));
   heartbeats_.do_not_call(plan_->not_to_be_called());
   if (!refused.ok()) {
     leading_.env.log.warn("the replica sets stay as they are error=\"{}\"", refused.error().message);
@@ -112,7 +112,7 @@ Task<void> HolderKeeper::let_go(const RingState* ring) {
     if (!ring->lists->ranges_of(slot).empty() || !are_all_whole(*ring, *leading_.map.watch())) continue;
     if (is_handing_over(leading_.map.watch()->view(slot), *ring) || is_needed_(slot)) continue;
     Command::Body body = RemoveServer{.slot = slot};
-    const Result<Outcome> outcome = co_await leading_.submitter.submit_durable(std::move(body));
+    const Result<Outcome> outcome = co_await leading_.submitter.submit(std::move(body));
     if (!refusal_of(outcome).ok()) continue;
     leading_.env.log.info("a dataserver is empty and has left slot={} address={}", slot, ring->cluster.addresses[slot]);
     // They know it after a restore of older metadata.

@@ -72,7 +72,7 @@ Task<Result<Outcome>> Lowerings::log_setting(InodeNumber folder, StorageSetting 
                                      .servers = {},
                                      .stripe_blocks = setting.stripe_blocks,
                                      .audit = setting.audit};
-  co_return co_await leading_.submitter.submit_durable(std::move(body));
+  co_return co_await leading_.submitter.submit(std::move(body));
 }
 
 /// Requires: `changing_` is held.

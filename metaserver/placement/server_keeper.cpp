@@ -156,7 +156,7 @@ Task<Result<Slot>> ServerKeeper::admit(std::string address) {
 
   Command::Body body =
       AddServer{{.address = address, .generation = found->identity.generation, .location = found->location}};
-  const Result<Outcome> outcome = co_await leading_.submitter.submit_durable(std::move(body));
+  const Result<Outcome> outcome = co_await leading_.submitter.submit(std::move(body));
   MENDFS_CO_TRY_VOID(refusal_of(outcome));
   MENDFS_CO_TRY(const SlotReply reply, unpack<SlotReply>(outcome->body));
   leading_.env.log.info("a dataserver joins slot={} address={}", reply.slot, address);
@@ -329,7 +329,7 @@ Task<Result<Slot>> ServerKeeper::replace(Slot slot, std::string address) {
 }
 
 Task<Result<void>> ServerKeeper::log(Command::Body command) {
-  MENDFS_CO_TRY_VOID(co_await leading_.commit_durable(std::move(command)));
+  MENDFS_CO_TRY_VOID(co_await leading_.commit(std::move(command)));
   leading_.map.changed().notify_all();
   heartbeats_.call_all_now();
   co_return Result<void>();

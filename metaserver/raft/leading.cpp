@@ -45,8 +45,8 @@ void Raft::confirm_reads(Leader& leader) {
 }
 
 void Raft::replicate(Leader& leader) {
-  // Others get nothing before the leader has the configuration on its device: what it committed while it was alone may
-  // not be there yet.
+  // Others get nothing before the leader has the configuration on its device. Otherwise a power cut could leave a new
+  // member in a group whose leader does not know it.
   const bool may_send = log_.configuration().index <= stores_.entries();
   for (auto& [id, progress] : leader.members) {
     while (may_send && send_next(id, progress)) continue;

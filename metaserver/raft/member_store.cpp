@@ -124,16 +124,13 @@ Result<EntryLog> MemberStore::read_log(Index applied) {
 }
 
 Task<Result<void>> MemberStore::perform(std::vector<Store>& stores) {
-  bool must_sync = false;
   for (std::size_t i = 0; i < stores.size(); ++i) {
     Store& store = stores[i];
-    must_sync = must_sync || store.must_survive_power_cut;
     // A new term and the vote in it come together, and each save costs two syncs.
     const bool is_overtaken = store.first == 0 && !store.install && i + 1 < stores.size() && stores[i + 1].state;
     if (!is_overtaken) MENDFS_CO_TRY_VOID(co_await perform_one(store));
   }
-  if (must_sync) co_return co_await world_.log.sync(world_.log.accepted());
-  co_return Result<void>();
+  co_return co_await world_.log.sync(world_.log.accepted());
 }
 
 /// A leader has admitted this directory in its new place. It must never count as the old member, too.

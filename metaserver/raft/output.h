@@ -12,7 +12,7 @@
 namespace mendfs::raft {
 
 /// A change of what is on the device. Stores are done one after the other, each in the order of these fields; several
-/// may share a sync. Raft::stored() tells when they are done.
+/// may share a sync. A store is done once it survives a power cut, and Raft::stored() then tells so.
 struct Store {
   std::uint64_t number = 0;  // 1, 2, 3, ...
   std::optional<HardState> state = {};
@@ -29,9 +29,6 @@ struct Store {
   /// These take the place of all entries from `first` on. `first` 0: the log stays as it is.
   Index first = 0;
   std::vector<Entry> entries = {};
-  /// True: it is done once it survives a power cut, and all before it too. False, in a group of one: once it survives a
-  /// kill of the process.
-  bool must_survive_power_cut = true;
 };
 
 /// Committed entries for the state machine, in order, each once. Those that are no commands only move its index.

@@ -116,7 +116,6 @@ void Raft::replace_from(Index first, std::vector<Entry> entries) {
     }
   }
   for (Entry& entry : entries) log_.append(std::move(entry));
-  store.must_survive_power_cut = !is_alone();
   store.number = stores_.begin(first, log_.last().index);
   output_.stores.push_back(std::move(store));
 }

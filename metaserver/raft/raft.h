@@ -50,10 +50,6 @@ struct Options {
   Duration apply_delay = std::chrono::milliseconds(10);
 };
 
-/// What a command of a group of one survives when it comes back as committed. In larger groups that is a power cut,
-/// always.
-enum class Survives { Kill, PowerCut };
-
 /// How a leader makes sure that it still leads before a read is answered.
 enum class Proof {
   Lease,     // a majority has answered it a moment ago
@@ -93,7 +89,7 @@ class Raft {
   // Requests. Unavailable: another member leads, or nobody; nothing has happened.
   /// Returns the index of the first command. The commands are done when they come back in Output::apply, in the same
   /// term; if Output::standing changes before, their outcome is unknown.
-  Result<Index> propose(std::vector<std::string> commands, Survives survives = Survives::Kill);
+  Result<Index> propose(std::vector<std::string> commands);
   /// Output::reads gives `id` back when the state may be read.
   Result<void> read(std::uint64_t id, Proof proof = Proof::Lease);
   /// A blank directory becomes a learner, and votes once it has caught up. If its address is that of another member, it

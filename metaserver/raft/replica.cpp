@@ -51,9 +51,9 @@ Task<Result<void>> Replica::make_room(std::vector<std::size_t> sizes) {
   co_return co_await world_.store.make_room(std::move(sizes));
 }
 
-Result<Index> Replica::propose(std::vector<std::string> commands, Survives survives) {
+Result<Index> Replica::propose(std::vector<std::string> commands) {
   raft_.pass_time(world_.loop.now());
-  Result<Index> index = raft_.propose(std::move(commands), survives);
+  Result<Index> index = raft_.propose(std::move(commands));
   drive();
   return index;
 }

@@ -77,7 +77,7 @@ class Replica {
   /// of these sizes. As CommandLog::make_room().
   Task<Result<void>> make_room(std::vector<std::size_t> sizes);
   /// See Raft::propose().
-  Result<Index> propose(std::vector<std::string> commands, Survives survives = Survives::Kill);
+  Result<Index> propose(std::vector<std::string> commands);
   /// Answered when the state may be read: it has all that was acknowledged before the call. Unavailable: another leads.
   Task<Result<void>> read(Proof proof = Proof::Lease);
   /// Members, another leader: `ask` is a call of the Raft.

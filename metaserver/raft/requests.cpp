@@ -20,7 +20,7 @@ Result<Leader*> Raft::serving_leader() {
   return Error{ErrorCode::Unavailable, "no metaserver leads at the moment"};
 }
 
-Result<Index> Raft::propose(std::vector<std::string> commands, Survives survives) {
+Result<Index> Raft::propose(std::vector<std::string> commands) {
   MENDFS_TRY_VOID(serving_leader());
   const Index first = log_.last().index + 1;
   std::vector<Entry> entries;
@@ -29,7 +29,6 @@ Result<Index> Raft::propose(std::vector<std::string> commands, Survives survives
     entries.push_back({.term = state_.term, .kind = EntryKind::Command, .bytes = std::move(command)});
   if (entries.empty()) return first;
   replace_from(first, std::move(entries));
-  if (survives == Survives::PowerCut) output_.stores.back().must_survive_power_cut = true;
   return first;
 }
 

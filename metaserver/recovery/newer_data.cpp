@@ -80,7 +80,7 @@ Task<Result<void>> NewerData::take() {
   MENDFS_CO_TRY_VOID(co_await compare_nameless());
   leading_.env.log.warn("the metadata fits the data again files={} deleted={} changed={}", compared, deleted_,
                         changed_);
-  co_return co_await leading_.submitter.sync(leading_.member.applied());
+  co_return Result<void>();
 }
 
 Result<NewerData::KnownFile> NewerData::known_file(TreeWalk::Entry entry) {

@@ -100,7 +100,7 @@ Task<Result<std::set<Slot>>> take_newer_ring(Env& env, Submitter& submitter, Clu
                newer.news.stores.size(), newer.holders.size());
   MENDFS_ASSERT(newer.news.addresses.empty() || newer.news.addresses.size() >= known->cluster.addresses.size());
   Command::Body body = std::move(newer.news);
-  const Result<Outcome> outcome = co_await submitter.submit_durable(std::move(body));
+  const Result<Outcome> outcome = co_await submitter.submit(std::move(body));
   MENDFS_CO_TRY_VOID(refusal_of(outcome));
   co_return std::move(newer.present);
 }

@@ -96,7 +96,7 @@ Task<Result<void>> Restorer::take_newer_data(Waiting waiting) {
   MENDFS_CO_TRY_VOID(co_await newer_data.take());
   MENDFS_CO_TRY(const bool has_dropped, co_await has_dropped_hold(leading_.env, leading_.names));
   Command::Body body = EndRestore{has_dropped};
-  MENDFS_CO_TRY_VOID(co_await leading_.commit_durable(std::move(body)));
+  MENDFS_CO_TRY_VOID(co_await leading_.commit(std::move(body)));
   // The checkpoint may be uncounted, and only the counts tell which pools are needed.
   MENDFS_CO_TRY_VOID(co_await finish_counting(leading_, std::move(waiting)));
   const Result<void> replaced = co_await replace_ended_pools();

@@ -127,8 +127,6 @@ Task<Result<void>> RescueSender::send_changes() {
   const LogIndex last = tail.last();
   const LogIndex wanted = std::max(tail.last_change(), last - std::min(last, kUnsentEntriesMax));
   if (needs_after() < wanted) {
-    // No copy may have a change that a power cut could take back.
-    MENDFS_CO_TRY_VOID(co_await leading_.submitter.sync(last));
     const std::optional<protocol::RescueCopy> copy = live();
     if (copy) MENDFS_CO_TRY_VOID(co_await send_through(copy->id, last));
     if (export_) MENDFS_CO_TRY_VOID(co_await send_through(export_->copy, last));

@@ -17,8 +17,6 @@ Task<Result<std::unique_ptr<StateExport>>> StateExport::begin(Leading& leading) 
   head.index = leading.member.applied();
   MENDFS_CO_TRY(head.inode_count, leading.names.inode_count());
   MENDFS_CO_TRY(begun->view_, leading.member.view_state());
-  // The export must have no change that a power cut could take back.
-  MENDFS_CO_TRY_VOID(co_await leading.member.sync(head.index));
   co_return begun;
 }
 

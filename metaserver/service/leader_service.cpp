@@ -278,10 +278,10 @@ Task<Result<void>> LeaderService::begin_epoch() {
   // For metadata of an earlier release, this is the commit point of its conversion. A blank directory gets no higher
   // level, because it may stand in for one that is not mounted, and running mounts would believe that level.
   const Level level = std::max(parts_->leading.names.level(), oldest_level());
-  // Only a metaserver that is alone answers before it syncs.
-  const bool is_log_whole = !member_.is_alone() && member_.restored_over() == 0;
+  // Only a restore takes back changes that were answered.
+  const bool is_log_whole = member_.restored_over() == 0;
   Command::Body body = BeginEpoch{.start = incarnation.start, .level = level, .is_log_whole = is_log_whole};
-  const Result<Outcome> begun = co_await parts_->leading.submitter.submit_durable(std::move(body));
+  const Result<Outcome> begun = co_await parts_->leading.submitter.submit(std::move(body));
   MENDFS_CO_TRY_VOID(refusal_of(begun));
   MENDFS_CO_TRY_VOID(parts_->stale.load());
   MENDFS_CO_TRY_VOID(parts_->leading.map.state());
@@ -313,7 +313,7 @@ Task<std::string> LeaderService::submit(std::string packed) {
   const bool is_known = command.ok() && (std::holds_alternative<UpdateVersion>(command->body) ||
                                          std::holds_alternative<KeepBytes>(command->body));
   if (!is_known) co_return pack(reply);
-  Result<Outcome> outcome = co_await parts_->leading.submitter.submit_durable(std::move(command->body));
+  Result<Outcome> outcome = co_await parts_->leading.submitter.submit(std::move(command->body));
   if (outcome.ok())
     reply = {.code = outcome->code, .message = std::move(outcome->message), .body = std::move(outcome->body)};
   else

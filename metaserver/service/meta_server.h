@@ -80,7 +80,7 @@ class MetaServer {
   Address address() const;
   /// Waits until it cannot go on (the disk failed, the store is damaged): why. Answers nothing but errors from then on.
   Task<Error> failed();
-  /// Takes no more calls, syncs the log, and flushes the state if it is quick.
+  /// Takes no more calls, and flushes the state if it is quick.
   Task<void> stop();
 
   /// Whether it leads, and answers mounts.

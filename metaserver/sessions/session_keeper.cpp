@@ -100,7 +100,7 @@ Task<Result<void>> SessionKeeper::open(SessionId session, std::string client_nam
   MENDFS_ASSERT(!session.is_zero());  // zero stands for the metaserver itself
   Command::Body body = OpenSession{
       .session = session, .client_name = std::move(client_name), .follows = follows, .release = std::move(release)};
-  MENDFS_CO_TRY_VOID(co_await leading_.commit_durable(std::move(body)));
+  MENDFS_CO_TRY_VOID(co_await leading_.commit(std::move(body)));
   leases_.open(session, leading_.loop.now());
   // Should it lapse before it could answer, they are kept for the next one.
   (void)poll_.ask(session, left_open_.end(follows));
@@ -176,7 +176,7 @@ Task<void> SessionKeeper::end_lapsed() {
 Task<Result<void>> SessionKeeper::fence(SessionId session, std::vector<InodeNumber> left_open) {
   const LeftOpenInfo left{.session = session, .since = leading_.loop.wall_now(), .inodes = std::move(left_open)};
   Command::Body body = FenceSession{.session = session, .left_open = left.inodes};
-  MENDFS_CO_TRY(const Outcome outcome, co_await leading_.submitter.submit_durable(std::move(body)));
+  MENDFS_CO_TRY(const Outcome outcome, co_await leading_.submitter.submit(std::move(body)));
   if (outcome.code == ErrorCode::Ok) {
     const Result<FenceReply> fence = unpack<FenceReply>(outcome.body);
     if (fence.ok()) newest_fence_ = std::max(newest_fence_, fence->number);
@@ -364,7 +364,7 @@ Task<void> SessionKeeper::ask_for_sizes(std::vector<PendingRecovery> pending) {
     MENDFS_ASSERT(size >= files[i].reported);  // what close or fsync has reported stays
     MENDFS_ASSERT(size <= std::max(files[i].reported, files[i].stored_end));
     const bool has_strays = files[i].stored_end > size;
-    // Those of an append are cut off, unless others write the file. A power cut may have taken their marks, which they
+    // Those of an append are cut off, unless others write the file. A restore may have taken their marks, which they
     // have set again by then.
     const bool is_early = leading_.loop.now() < started_at_ + timing::kSessionLease + timing::kSessionRenew;
     if (has_strays && files[i].was_appended && is_early) {

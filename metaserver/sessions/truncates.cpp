@@ -12,10 +12,9 @@ namespace mendfs::metaserver {
 using protocol::Attributes;
 using protocol::SetAttributesRequest;
 
-/// A metaserver that is alone answers before it syncs, so a power cut may have taken sizes. Mounts report them again
-/// before they claim their locks. A truncate before that would find nothing to cut off, and the bytes would come back.
+/// A restore may have taken sizes and write marks. Mounts report them again before they claim their locks. A truncate
+/// before that could find nothing to cut off, and the old size would come back.
 Result<bool> Truncates::may_lack_sizes(const SessionId& asking) {
-  if (!leading_.member.is_alone()) return false;
   MENDFS_TRY(const std::vector<SessionId> sessions, leading_.names.sessions_to_claim());
   for (const SessionId& session : sessions) {
     MENDFS_TRY(const bool is_open, leading_.names.is_open(session));
@@ -36,7 +35,7 @@ Task<Result<void>> Truncates::until_sizes_are_back(SessionId asking) {
                   "the metaserver has restarted, and another mount has not said yet what it had written"};
 }
 
-/// A change of size that cuts nothing off does not wait for a sync of the log.
+/// A change of size that cuts nothing off does not wait for the dataservers.
 Task<Result<Outcome>> Truncates::submit(SetAttributesRequest request, bool* may_be_cut) {
   if (request.size) MENDFS_CO_TRY_VOID(co_await until_sizes_are_back(request.call.session));
   const Result<bool> needs_cut = leading_.names.needs_cut(request);

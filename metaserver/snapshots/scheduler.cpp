@@ -34,7 +34,7 @@ Scheduler::Scheduler(Leading& leading, const RunningClock& clock, SnapshotKeeper
       job_(leading.jobs, {.name = "schedules", .every = kClockLookEvery}, [this] { return step(); }) {}
 
 Task<Result<void>> Scheduler::set(SetSchedule command) {
-  MENDFS_CO_TRY_VOID(co_await leading_.commit_durable(command));
+  MENDFS_CO_TRY_VOID(co_await leading_.commit(command));
   const Result<void> followed = co_await follow(command.folder);
   if (!followed.ok()) done_until_ = 0;
   co_return Result<void>();

@@ -79,7 +79,7 @@ Task<Result<SnapshotRecord>> SnapshotKeeper::until_shown(SnapshotId id) {
 
 Task<Result<void>> SnapshotKeeper::hold(SnapshotId id, WallTime until, Duration length) {
   Command::Body body = HoldSnapshot{id, Hold{until, (clock_.ran() + length).count()}};
-  co_return co_await leading_.commit_durable(std::move(body));
+  co_return co_await leading_.commit(std::move(body));
 }
 
 Task<Result<void>> SnapshotKeeper::remove(SnapshotRecord snapshot) {
@@ -143,7 +143,7 @@ Task<Result<bool>> SnapshotKeeper::advance(SnapshotId id) {
 }
 
 Task<Result<void>> SnapshotKeeper::check_showable(SnapshotRecord snapshot) {
-  // A power cut may have taken the write mark of a lapsed session.
+  // A restore may have taken the write mark of a lapsed session.
   if (const Result<void> fenced = check_lapsed_fenced(sessions_); !fenced.ok()) {
     rare_branch<"snapshot: it waits for a fence">();
     co_return fenced.error();

@@ -23,8 +23,7 @@ class SnapshotKeeper {
   /// Call it once clients may ask, and a restore is over.
   void start();
 
-  /// The snapshot is pending at first. Fails with Busy while a power cut may still hide that a file is open for
-  /// writing.
+  /// The snapshot is pending at first. Fails with Busy while a restore may still hide that a file is open for writing.
   Task<Result<SnapshotId>> take(TakeSnapshot command);
   /// Waits for a few seconds until the snapshot is no longer pending, and all mounts know that. Fails with NotFound if
   /// it was deleted.

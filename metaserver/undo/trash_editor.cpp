@@ -107,7 +107,6 @@ Result<void> tell_of_step(Subject& subject, const RestorePlan& plan, const Resto
 Task<Result<std::string>> TrashEditor::submit_seen(Command::Body body) {
   Result<Outcome> outcome = co_await leading_.submitter.submit(std::move(body));
   MENDFS_CO_TRY_VOID(refusal_of(outcome));
-  last_index_ = outcome->index;
   std::vector<InodeNumber> changed;
   changed.reserve(outcome->touched.inodes.size());
   for (const protocol::Attributes& inode : outcome->touched.inodes) changed.push_back(inode.inode);
@@ -127,7 +126,6 @@ Task<Result<protocol::Amount>> TrashEditor::drop(Ids ids) {
     MENDFS_CO_TRY(const protocol::Amount amount, unpack<protocol::Amount>(packed));
     add_amount(dropped, amount);
   }
-  MENDFS_CO_TRY_VOID(co_await leading_.submitter.sync(last_index_));
   co_return dropped;
 }
 
@@ -297,7 +295,7 @@ Task<Result<void>> TrashEditor::restore_version(Subject& subject, protocol::Tras
   command.client = std::move(client);
   Command::Body body = std::move(command);
   MENDFS_CO_TRY_VOID(co_await submit_seen(std::move(body)));
-  co_return co_await leading_.submitter.sync(last_index_);
+  co_return Result<void>();
 }
 
 }  // namespace mendfs::metaserver

@@ -52,7 +52,6 @@ class TrashEditor {
   Leading& leading_;
   Lowerings& lowerings_;
   Mutex turn_;
-  std::uint64_t last_index_ = 0;
 };
 
 }  // namespace mendfs::metaserver

@@ -67,7 +67,6 @@ class Appending {
     request.mode = 0100644;
     const Result<client::Opened> made = co_await filesystem_->create(std::move(request), client::OpenFlags());
     if (!made.ok()) co_return;  // another mount has made it
-    (void)co_await filesystem_->sync_directory(kRootInode);
     filesystem_->release(made->handle);
     log_.inode = made->attributes.inode;
   }
@@ -169,7 +168,6 @@ class Audit {
 
 class Run {
  public:
-  /// What is closed and not synced may be lost with the metaserver's power.
   explicit Run(std::uint64_t seed) : world_(seed), cluster_(world_, 3), syncs_(seed % 2 == 0) {}
 
   std::string execute() {
@@ -214,7 +212,6 @@ class Run {
         cluster_.start(cluster_.meta());  // killed first
         break;
       case 1:
-        if (!syncs_ || cluster_.meta_host() == nullptr || !cluster_.meta_host()->serving()) break;
         cluster_.meta().power_cut();
         cluster_.start(cluster_.meta());
         break;
@@ -299,7 +296,7 @@ TEST_CASE("what several mounts append is there once, whatever fails", "[appends]
   CHECK(Run(seed).execute() == "");
 }
 
-TEST_CASE("an append is not written over because the metaserver has lost the size that it made", "[appends]") {
+TEST_CASE("an append is not written over because the metaserver loses power as the right changes hands", "[appends]") {
   for (std::uint64_t seed = 1; seed <= 20; ++seed) {
     INFO("seed " << seed);
     // Just before the second mount gets the right to append.

@@ -168,22 +168,10 @@ TEST_CASE_METHOD(CountedFiles, "1: unusually many orphans wait for a person, and
   CHECK_FALSE(stored().contains(number));
 }
 
-TEST_CASE_METHOD(CountedFiles, "1: what a power cut orphans is found without anybody asking", "[census]") {
+TEST_CASE_METHOD(CountedFiles, "1: what a restore orphans is found without anybody asking", "[census]") {
   cluster.census_options().after_start = 1s;
-  SimProcess& machine = cluster.new_client();
-  std::unique_ptr<client::Filesystem> other = mount(machine);
-  InodeNumber lost = 0;
-  // What was not synced may survive by chance.
-  for (int i = 0; i < 10 && lost == 0; ++i) {
-    const std::string name = "new" + std::to_string(i);
-    const Result<InodeNumber> made = run(world, make_path(*other, "/" + name, S_IFREG | 0644, base, false));
-    REQUIRE(made.ok());
-    cluster.meta().power_cut();
-    restart_metaserver();
-    if (!exists(name)) lost = *made;
-  }
-  REQUIRE(lost != 0);
-  world.run_for(15s);
+  orphan(base);
+  for (int i = 0; i < 60 && orphans().empty(); ++i) world.run_for(1s);
   REQUIRE(orphans().size() == 1);
   CHECK(orphans()[0].until - orphans()[0].time == Duration(7 * 24h).count());
   CHECK(content(orphans()[0].inode) == base);

@@ -130,7 +130,7 @@ TEST_CASE_METHOD(Delegated, "a recall hands over the locks and the times, whatev
   REQUIRE(lock(holder, kShared, {20, 29}) == LockOutcome::Granted);
   put(holder, 0, "b");
   SECTION("nothing") {}
-  SECTION("a power cut, which takes the delegation") {
+  SECTION("a power cut") {
     cluster.meta().power_cut();
     cluster.start(cluster.meta());
   }

@@ -44,7 +44,6 @@ TEST_CASE_METHOD(LayeredFiles, "a closed file that a long power cut took replace
 TEST_CASE_METHOD(LayeredFiles, "an fsync covers a chmod from just before the open", "[fsync]") {
   protocol::SetAttributesRequest request;
   request.inode = attributes("base").inode;
-  // A power cut keeps some of what is not synced.
   for (std::uint32_t mode = 0600; mode < 0610; ++mode) {
     world.run_for(30s);
     request.mode = mode;

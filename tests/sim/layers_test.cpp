@@ -243,7 +243,7 @@ TEST_CASE_METHOD(LayeredFiles, "15: a clone of what was not synced survives a po
   CHECK(content("clone") == std::string(kSize, 'B'));
 }
 
-TEST_CASE_METHOD(LayeredFiles, "16: a file is not cloned while a power cut may hide its writer", "[layers]") {
+TEST_CASE_METHOD(LayeredFiles, "16: a file is not cloned while a restore may hide its writer", "[layers]") {
   SimProcess& machine = cluster.new_client();
   const auto writer = mount(machine);
   const client::HandleId target = make("clone");
@@ -252,13 +252,25 @@ TEST_CASE_METHOD(LayeredFiles, "16: a file is not cloned while a power cut may h
   CHECK(clone_into("base", target).code() == ErrorCode::Busy);
   writer->release(handle);
   world.run_for(12s);
+  const std::string checkpoint = make_checkpoint();
   (void)open(*writer, "base", true);
   world.network().block_both_ways(machine.id(), cluster.meta().id());
-  cluster.meta().power_cut();
-  cluster.start_all();
+  restore_under_mounts(checkpoint);
   CHECK(clone_into("base", target).code() == ErrorCode::Busy);
   world.network().heal_all();
   for (int i = 0; i < 20; ++i) CHECK(clone_into("base", target).code() == ErrorCode::Busy);
+}
+
+TEST_CASE_METHOD(LayeredFiles, "after a power cut, a clone does not wait for a mount that is away", "[layers]") {
+  SimProcess& machine = cluster.new_client();
+  const auto away = mount(machine);
+  world.run_for(12s);
+  world.network().block_both_ways(machine.id(), cluster.meta().id());
+  cluster.meta().power_cut();
+  cluster.start_all();
+  filesystem = mount(cluster.new_client());
+  clone("base", "clone");
+  CHECK(content("clone") == base);
 }
 
 TEST_CASE_METHOD(LayeredFiles, "a dead writer's bytes count beyond the end of the layers", "[layers]") {

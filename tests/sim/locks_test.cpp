@@ -78,7 +78,6 @@ class Counting {
       if (made.ok()) {
         const bool is_written = co_await self->write(made->handle, 0);
         if (!is_written) co_return self->tally_.fail("the file cannot be made");
-        (void)co_await self->filesystem_->sync_directory(kRootInode);
         self->filesystem_->release(made->handle);
         self->tally_.inode = made->attributes.inode;
       }
@@ -261,7 +260,6 @@ class Run {
         cluster_.start(cluster_.meta());  // killed first
         break;
       case 1:
-        if (cluster_.meta_host() == nullptr || !cluster_.meta_host()->serving()) break;
         cluster_.meta().power_cut();
         cluster_.start(cluster_.meta());
         break;

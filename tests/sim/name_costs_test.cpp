@@ -95,16 +95,15 @@ struct CountedCluster {
 
 }  // namespace
 
-TEST_CASE("a change waits for one sync in a group, and for none at a single metaserver", "[costs]") {
-  const std::size_t member_count = GENERATE(1, 3);
-  CountedCluster counted(member_count);
+TEST_CASE("a change waits for one sync, in a group and at a single metaserver", "[costs]") {
+  CountedCluster counted(GENERATE(1, 3));
   counted.slow_down_disks(kOneSync);
   const Duration taken = counted.usual_time_of([&] { counted.make_together(kRootInode, 1); });
-  CHECK(taken / kOneSync == (member_count == 1 ? 0 : 1));
+  CHECK(taken / kOneSync == 1);
 }
 
 TEST_CASE("callers that come together share their syncs", "[costs]") {
-  CountedCluster counted(3);
+  CountedCluster counted(GENERATE(1, 3));
   counted.slow_down_disks(kOneSync);
   // The first to arrive does not wait for the others.
   const Duration taken = counted.usual_time_of([&] { counted.make_together(kRootInode, 32); });
@@ -138,7 +137,7 @@ TEST_CASE("calls that change nothing wait for no disk", "[costs]") {
   Scope scope;
   scope.spawn(detail::keep_result(counted.make(kRootInode), &made));
   world.run_for(1s);  // longer than a leader's lease
-  CHECK(made.has_value() == (counted.cluster.member_count() == 1));
+  CHECK_FALSE(made.has_value());
   const Duration taken = counted.time_of([&] {
     CHECK(run(world, reader->get_attributes(file)).ok());
     CHECK(run(world, reader->lookup(folder, "none")).code() == ErrorCode::NotFound);
@@ -212,7 +211,7 @@ TEST_CASE("small files follow their folders many at once, and people go on meanw
     counted.filesystem->release(made->handle);
     files.push_back(made->attributes.inode);
   }
-  world.run_for(15s);  // a new leader moves nothing at first
+  world.run_for(15s);  // until the files are at rest
   counted.slow_down_disks(kOneSync);
   Operator human(counted.cluster);
   human.set_redundancy(3, kBlockSizeDefault);

@@ -728,8 +728,11 @@ TEST_CASE_METHOD(Lab, "no rescue copy has a change that a power cut takes back",
   const std::string log = *files_on(0, ".log").begin();
   const std::optional<std::string> before = cluster.data(0).disk().content(log);
   cluster.meta().disk().set_latency(10s, 10s);
-  REQUIRE(run(world, make_path(*filesystem, "/folder", S_IFDIR | 0755)).ok());
+  std::optional<Result<InodeNumber>> made;
+  Scope scope;
+  scope.spawn(detail::keep_result(make_path(*filesystem, "/folder", S_IFDIR | 0755), &made));
   world.run_for(kPromised);
+  CHECK_FALSE(made.has_value());
   CHECK((cluster.data(0).disk().content(log) == before));
 }
 

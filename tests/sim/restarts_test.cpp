@@ -1,6 +1,7 @@
 // A metaserver restarts while one mount is cut off or stands still, and other mounts go on.
 #include <catch2/catch.hpp>
 
+#include "tests/sim/cluster/by_path.h"
 #include "tests/sim/cluster/small_files.h"
 
 namespace mendfs::sim {
@@ -54,9 +55,46 @@ TEST_CASE("a metaserver leads though a call of the killed one arrives between it
   files.make("file");
 }
 
-TEST_CASE("truncated bytes do not come back though a power cut took the news of them", "[lost]") {
-  const std::uint64_t seed = GENERATE(range(1, 13));
+TEST_CASE("a power cut right after the answer loses no change of a single metaserver", "[lost]") {
+  const std::uint64_t seed = GENERATE(range(1, 5));
   INFO("seed " << seed);
+  SmallFiles files(seed, 2);
+  SimWorld& world = files.world;
+  // A sync takes much longer than an answer, so the power cut would come before a sync that the answer did not await.
+  files.cluster.meta().disk().set_latency(10ms, 10ms);
+  const auto find_after_power_cut = [&](const std::string& path) {
+    files.cluster.meta().power_cut();
+    files.cluster.start(files.cluster.meta());
+    const auto witness = files.mount(files.cluster.new_client());
+    const Result<protocol::Attributes> found = run(world, find_path(*witness, path));
+    run(world, witness->unmount(world.now() + 5s));
+    REQUIRE(found.ok());
+    return *found;
+  };
+
+  files.filesystem->release(files.make("made"));
+  const InodeNumber inode = find_after_power_cut("/made").inode;
+
+  REQUIRE(run(world, rename_path(*files.filesystem, "/made", "/renamed")).ok());
+  CHECK(find_after_power_cut("/renamed").inode == inode);
+
+  protocol::SetAttributesRequest chmod;
+  chmod.inode = inode;
+  chmod.mode = 0600;
+  REQUIRE(run(world, files.filesystem->set_attributes(chmod)).ok());
+  CHECK((find_after_power_cut("/renamed").mode & 0777) == 0600);
+
+  protocol::SetAttributesRequest longer;
+  longer.inode = inode;
+  longer.size = 4096;
+  REQUIRE(run(world, files.filesystem->set_attributes(longer)).ok());
+  CHECK(find_after_power_cut("/renamed").size == 4096);
+}
+
+TEST_CASE("truncated bytes do not come back, however long their writer is away after a power cut", "[lost]") {
+  const std::uint64_t seed = GENERATE(range(1, 7));
+  const bool does_session_lapse = GENERATE(false, true);
+  CAPTURE(seed, does_session_lapse);
   TwoMounts mounts(seed);
   SimWorld& world = mounts.world;
   client::OpenFlags flags;
@@ -71,7 +109,7 @@ TEST_CASE("truncated bytes do not come back though a power cut took the news of 
   world.network().block_both_ways(mounts.machine.id(), mounts.cluster.meta().id());
   mounts.cluster.meta().power_cut();
   mounts.cluster.start(mounts.cluster.meta());
-  world.after(4s, [&world] { world.network().heal_all(); });
+  world.after(does_session_lapse ? 14s : 4s, [&world] { world.network().heal_all(); });
 
   // Through a mount that has no question pending with the machine that went dark.
   const auto third = mounts.mount(mounts.cluster.new_client());
@@ -79,8 +117,9 @@ TEST_CASE("truncated bytes do not come back though a power cut took the news of 
   shorter.inode = mounts.inode;
   shorter.size = 0;
   REQUIRE(run(world, third->set_attributes(shorter)).ok());
-  world.run_for(15s);
-  REQUIRE(run(world, mounts.other->fsync(opened->handle, true)).ok());
+  world.run_for(25s);
+  const Result<void> synced = run(world, mounts.other->fsync(opened->handle, true));
+  if (!does_session_lapse) REQUIRE(synced.ok());
   CHECK(mounts.read("file").empty());
 }
 

@@ -176,16 +176,16 @@ TEST_CASE_METHOD(FrozenFiles, "9: who reads a deleted snapshot gets no newer byt
   CHECK_FALSE(run(world, reader->read(reading, 0, 100)).ok());
 }
 
-TEST_CASE_METHOD(FrozenFiles, "10: no snapshot is taken while a power cut may hide a writer", "[snapshots]") {
+TEST_CASE_METHOD(FrozenFiles, "10: no snapshot is taken while a restore may hide a writer", "[snapshots]") {
   SimProcess& machine = cluster.new_client();
   const auto writer = mount(machine);
   world.run_for(12s);
+  const std::string checkpoint = make_checkpoint();
   (void)open(*writer, "base", true);
   world.network().block_both_ways(machine.id(), cluster.meta().id());
-  cluster.meta().power_cut();
-  cluster.start_all();
+  restore_under_mounts(checkpoint);
   REQUIRE(run(world, filesystem->statfs()).ok());
-  // A connection from before the power cut may be tried first.
+  // A connection from before the restore may be tried first.
   ErrorCode code = ErrorCode::OutcomeUnknown;
   for (int i = 0; i < 3 && code == ErrorCode::OutcomeUnknown; ++i)
     code = attempt(folder_request(folder_op::CreateSnapshot{"monday"})).code();

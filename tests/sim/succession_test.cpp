@@ -120,6 +120,31 @@ TEST_CASE("an fsync covers what an earlier worker has written and closed", "[suc
   CHECK(mount.sync() == ErrorCode::Io);
 }
 
+TEST_CASE("a power cut loses no change that an earlier worker has answered", "[succession]") {
+  const bool is_upgrade = GENERATE(false, true);
+  Workers mount;
+  protocol::SetAttributesRequest longer;
+  longer.inode = mount.inode;
+  longer.size = 4096;
+  REQUIRE(run(mount.world, mount.fs().set_attributes(longer)).ok());
+  protocol::SetAttributesRequest chmod;
+  chmod.inode = mount.inode;
+  chmod.mode = 0600;
+  REQUIRE(run(mount.world, mount.fs().set_attributes(chmod)).ok());
+  REQUIRE(run(mount.world, make_path(mount.fs(), "/folder", S_IFDIR | 0755)).ok());
+  mount.change(is_upgrade);
+  mount.cluster.meta().power_cut();
+  mount.cluster.start(mount.cluster.meta());
+
+  CHECK(mount.sync() == ErrorCode::Ok);
+  const auto witness = mount.mount(mount.cluster.new_client());
+  CHECK(run(mount.world, find_path(*witness, "/folder")).ok());
+  const Result<protocol::Attributes> file = run(mount.world, witness->get_attributes(mount.inode));
+  REQUIRE(file.ok());
+  CHECK(file->size == 4096);
+  CHECK((file->mode & 0777) == 0600);
+}
+
 TEST_CASE("a lock outlives its worker, or its loss is an error", "[succession]") {
   Workers mount;
   const client::HandleId other = run(mount.world, mount.filesystem->open(mount.inode, {}))->handle;
@@ -425,15 +450,15 @@ TEST_CASE("a worker that has not heard of the level yet drops no field from a no
 
 TEST_CASE("a ledger uses its memory again, and refuses to be read once it has overflowed", "[succession]") {
   std::vector<std::uint64_t> memory(100);
-  client::DirectoryNote note;
+  client::MountNote note;
   for (std::uint64_t round = 0; round < 100; ++round) {
-    note.changes.assign(round % 3, {round, round});
+    note.unfenced.assign(round % 3, SessionId{round, round});
     client::Ledger(memory).put(7, note);
-    CHECK(client::Ledger(memory).read<client::DirectoryNote>()->at(7).changes == note.changes);
+    CHECK(client::Ledger(memory).read<client::MountNote>()->at(7).unfenced == note.unfenced);
   }
-  note.changes.resize(100);
+  note.unfenced.resize(100);
   client::Ledger(memory).put(7, note);
-  CHECK(client::Ledger(memory).read<client::DirectoryNote>().code() == ErrorCode::NoSpace);
+  CHECK(client::Ledger(memory).read<client::MountNote>().code() == ErrorCode::NoSpace);
 }
 
 }  // namespace

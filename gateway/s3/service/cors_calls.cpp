@@ -106,7 +106,6 @@ Outcome answer_put_cors(Call& call) {
   MENDFS_CO_TRY(const InodeNumber bucket, co_await changeable_bucket(call));
   request.inode = bucket;
   MENDFS_CO_TRY_VOID(co_await call.tree.in_time(call.tree.filesystem().set_xattr(std::move(request))));
-  MENDFS_CO_TRY_VOID(co_await call.tree.in_time(call.tree.filesystem().sync_directory(bucket)));
   co_return Reply();
 }
 
@@ -114,7 +113,6 @@ Outcome answer_delete_cors(Call& call) {
   MENDFS_CO_TRY(const InodeNumber bucket, co_await changeable_bucket(call));
   const Result<void> removed = co_await call.tree.in_time(call.tree.filesystem().remove_xattr(bucket, kCorsName));
   if (!removed && removed.code() != ErrorCode::NoAttribute) co_return removed.error();
-  MENDFS_CO_TRY_VOID(co_await call.tree.in_time(call.tree.filesystem().sync_directory(bucket)));
   co_return Reply{204, {}, ""};
 }
 

@@ -56,11 +56,6 @@ Task<Result<std::vector<Leftover>>> leftovers_of(Tree* tree, std::string bucket)
   co_return found;
 }
 
-Task<Result<void>> sync_home(Tree* tree) {
-  MENDFS_CO_TRY(const protocol::Attributes home, co_await tree->find(Path()));
-  co_return co_await tree->in_time(tree->filesystem().sync_directory(home.inode));
-}
-
 }  // namespace
 
 Task<Result<std::vector<protocol::Dentry>>> entries_of(Tree& tree, Path folder,
@@ -108,7 +103,7 @@ Task<Result<void>> make_bucket(Tree& tree, Records& records, std::string name, s
       co_return fault(kBucketAlreadyExists, "a file in the home folder has this name");
   }
   if (!bucket) co_return bucket.error();
-  co_return co_await sync_home(&tree);
+  co_return Result<void>{};
 }
 
 Task<Result<void>> remove_bucket(Tree& tree, std::string name) {
@@ -122,7 +117,7 @@ Task<Result<void>> remove_bucket(Tree& tree, std::string name) {
     if (removed.code() == ErrorCode::NotEmpty) co_return bucket_not_empty();
     if (!removed && removed.code() != ErrorCode::NotFound) co_return removed;
   }
-  co_return co_await sync_home(&tree);
+  co_return Result<void>{};
 }
 
 }  // namespace mendfs::gateway::s3

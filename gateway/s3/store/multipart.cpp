@@ -307,7 +307,6 @@ Task<Result<std::string>> Multipart::begin(Key key, Record record) {
   if (!folder) co_return folder.error();
   record.content = content_of(*folder);
   MENDFS_CO_TRY_VOID(co_await records_.write(folder->inode, std::move(record)));
-  MENDFS_CO_TRY_VOID(co_await tree_.in_time(tree_.filesystem().sync_directory(folder->inode)));
   co_return id;
 }
 
@@ -464,7 +463,6 @@ Task<Result<Object>> Multipart::find_completed(Key key, std::string id, const Co
   if (!object || !is_upload_id(id) || object->record.upload_id != id) co_return no_such_upload();
   if (object->record.etag != joined_etag(completion->parts)) co_return no_such_upload();
   (void)co_await remove_upload_folder(tree_, std::move(folder));
-  MENDFS_CO_TRY_VOID(co_await tree_.in_time(tree_.filesystem().sync_directory(object->attributes.inode)));
   co_return object;
 }
 
@@ -473,8 +471,7 @@ Task<Result<void>> Multipart::abort(Upload upload) {
   MENDFS_CO_TRY(const protocol::Attributes folder, co_await tree_.find(upload.folder));
   MENDFS_CO_TRY_VOID(co_await records_.remove(folder.inode));
   Tree tree = tree_.without_account();
-  MENDFS_CO_TRY_VOID(co_await remove_upload_folder(tree, std::move(upload.folder)));
-  co_return co_await tree_.in_time(tree_.filesystem().sync_directory(folder.inode));
+  co_return co_await remove_upload_folder(tree, std::move(upload.folder));
 }
 
 }  // namespace mendfs::gateway::s3

@@ -142,7 +142,6 @@ Task<Result<Object>> Objects::put(Key key, Body& body, NewObject wish) {
   const Result<Stored> stored = co_await uploads_.put(std::move(*draft), key.path, std::move(pinned));
   if (stored.code() == ErrorCode::Stale) co_return co_await why_stale(std::move(key), std::move(wish.condition));
   if (!stored) co_return in_the_way(key, stored.error());
-  MENDFS_CO_TRY_VOID(co_await tree_.in_time(tree_.filesystem().sync_directory(stored->directory)));
   co_return object;
 }
 
@@ -170,7 +169,6 @@ Task<Result<Object>> Objects::put_folder(Key key, Body& body, NewObject wish) {
     if (!written && !is_folder_gone(written.code())) co_return written.error();
     folder = co_await tree_.find(key.path);
     if (!written || !folder || content_of(*folder) != object.record.content) continue;
-    MENDFS_CO_TRY_VOID(co_await tree_.in_time(tree_.filesystem().sync_directory(folder->inode)));
     object.attributes = std::move(*folder);
     co_return object;
   }
@@ -180,18 +178,16 @@ Task<Result<Object>> Objects::put_folder(Key key, Body& body, NewObject wish) {
 Task<Result<void>> Objects::rewrite(const Object* object, Record record) {
   if (object->is_old) co_return fault(kAccessDenied, "an old version stays as it is");
   MENDFS_CO_TRY_VOID(co_await tree_.check(object->attributes, kMayWrite));
-  MENDFS_CO_TRY_VOID(co_await records_.write(object->attributes.inode, std::move(record)));
-  co_return co_await tree_.in_time(tree_.filesystem().sync_directory(object->attributes.inode));
+  co_return co_await records_.write(object->attributes.inode, std::move(record));
 }
 
 Task<Result<void>> Objects::remove(Key key, Condition condition) {
   if (key.is_folder && condition.if_match)
     co_return fault(kNotImplemented, "a key that ends with \"/\" is deleted without a condition");
   Path above(key.path.begin(), key.path.end() - 1);
-  const Result<protocol::Attributes> folder = co_await tree_.find(above);
   const Result<protocol::Attributes> found = co_await tree_.find(key.path);
-  if (folder.code() == ErrorCode::NotFound || found.code() == ErrorCode::NotFound) co_return Result<void>{};
-  if (!folder || !found) co_return folder ? found.error() : folder.error();
+  if (found.code() == ErrorCode::NotFound) co_return Result<void>{};
+  if (!found) co_return found.error();
   if (key.is_folder ? !S_ISDIR(found->mode) : !S_ISREG(found->mode)) co_return Result<void>{};
   Result<void> removed;
   if (key.is_folder) {
@@ -203,7 +199,7 @@ Task<Result<void>> Objects::remove(Key key, Condition condition) {
   if (removed.code() == ErrorCode::Stale) co_return co_await why_stale(std::move(key), std::move(condition));
   if (!removed && !is_folder_gone(removed.code())) co_return removed;
   co_await remove_implied(tree_, std::move(above));
-  co_return co_await tree_.in_time(tree_.filesystem().sync_directory(folder->inode));
+  co_return Result<void>{};
 }
 
 /// A folder that is not empty, or is worth keeping, only stops being an object. It is implied from then on.

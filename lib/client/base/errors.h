@@ -13,11 +13,6 @@ inline Result<void> check_writable(const Options& options) {
 
 inline Error lost_lock() { return {ErrorCode::Io, "the lock on the file was lost: open it again"}; }
 
-/// An fsync of names or attributes reports this error once.
-inline Error lost_in_a_power_cut() {
-  return {ErrorCode::Io, "changes were lost when the metaserver's machine lost power"};
-}
-
 inline Error lost_with_a_worker() {
   return {ErrorCode::Io, "written bytes were lost when the worker of the mount died: open the file again"};
 }

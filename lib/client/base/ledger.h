@@ -20,6 +20,7 @@
 
 namespace mendfs::client {
 
+/// Only workers before 2.0.0 wrote notes of the kind Directory. Nobody reads them, and the kind keeps its number.
 enum class NoteKind : std::uint16_t { Mount, File, Handle, Locks, Directory, FrontEnd, Retry };
 
 class Ledger {

@@ -29,8 +29,7 @@ struct Options {
   /// A wait for a server ends with EIO after this time, and bytes queued for as long are dropped. Zero means no limit.
   Duration timeout{0};
   bool read_only = false;
-  bool sync = false;     // every write waits until it is on all copies and survives a power cut
-  bool dirsync = false;  // every change of a directory waits until it survives a power cut
+  bool sync = false;  // every write waits until it is on all copies and survives a power cut
   bool noatime = false;
   /// The kernel may keep data over opens for as long as nobody changes the file. What is read from there is not
   /// verified again, but its copies are compared.

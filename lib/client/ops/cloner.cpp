@@ -104,7 +104,7 @@ Task<Result<void>> Cloner::submit(std::shared_ptr<Handle> source, std::shared_pt
   if (answer) {
     const protocol::Attributes& now = answer->reply.attributes;
     file->learn(now, answer->change.epoch);
-    if (now.size > 0) Reporter::record_clone(file, answer->change);
+    if (now.size > 0) Reporter::record_clone(file);
     target->cloned = {request.source, answer->reply.source_change, now.content_change, write_count};
     cache_.forget_given(file->inode);
     kernel_.kept_pages.forget(file->inode);

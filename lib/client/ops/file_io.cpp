@@ -381,19 +381,8 @@ Task<Result<void>> FileIo::sync_writes_of_others(File file) {
   std::set<Range> fresh;
   if (changed_elsewhere > meta_.wall_now() - Duration(2 * timing::kDataSyncEvery).count()) fresh = ranges;
   if (is_as_opened) erase_ranges_written_here(*file, &ranges);
-  std::vector<Task<Result<void>>> syncs;
-  // The open for writing is a later entry of the metaserver's log, and the fsync waits for that one.
-  const bool is_log_covered = is_as_opened && file->use().writer_count > 0;
-  if (!is_log_covered && !meta_.is_all_durable()) syncs.push_back(sync_metadata_of_others());
   std::vector<Range> listed(ranges.begin(), ranges.end());
-  syncs.push_back(syncer_.sync_ranges(file->inode, std::move(listed), std::move(fresh)));
-  const std::vector<Result<void>> results = co_await all_of(loop_, std::move(syncs));
-  co_return all_succeeded(results);
-}
-
-Task<Result<void>> FileIo::sync_metadata_of_others() {
-  MENDFS_CO_TRY_VOID(co_await meta_.call(protocol::SyncMetaRequest{}));
-  co_return Result<void>{};
+  co_return co_await syncer_.sync_ranges(file->inode, std::move(listed), std::move(fresh));
 }
 
 Task<Result<void>> FileIo::sync_own_writes(HandleId id, bool data_only) {
@@ -405,7 +394,6 @@ Task<Result<void>> FileIo::sync_own_writes(HandleId id, bool data_only) {
 /// Returns the result of an fsync. The losses count as reported afterwards, so nothing may be awaited behind it.
 Result<void> FileIo::report_losses(HandleId id, Handle& handle, const Result<void>& synced) {
   if (handle.loss() && handle.loss()->code == synced.code()) (void)handle.take_loss();
-  if (synced.code() == ErrorCode::Io) Reporter::forget_loss(handle.file);
   const std::optional<Error> earlier = handle.take_loss_left_to_fsync();
   const bool was_untold = Handles::take_untold_loss(handle.file);
   if (!synced || earlier || was_untold) handles_.save_when_told(id);
@@ -473,12 +461,6 @@ Task<Result<void>> FileIo::sync_all() {
     if (!synced && !file->is_gone()) worst = synced;
     // A write that was given up counts as done, and leaves nothing to sync.
     if (file->use().last_loss && file->use().writer_count > 0 && !file->is_gone()) worst = *file->use().last_loss;
-  }
-  const Result<void> set = co_await reporter_.sync_sets();
-  if (!set) worst = set;
-  if (worst.code() == ErrorCode::Io) {
-    for (const File& file : files) Reporter::forget_loss(file);
-    reporter_.forget_loss();
   }
   co_return worst;
 }

@@ -76,7 +76,6 @@ class FileIo {
   Task<Result<void>> deliver_all(std::shared_ptr<Handle> handle);
   Task<Result<void>> sync_own_writes(HandleId id, bool data_only);
   Task<Result<void>> sync_writes_of_others(File file);
-  Task<Result<void>> sync_metadata_of_others();
   Result<void> report_losses(HandleId id, Handle& handle, const Result<void>& synced);
   Task<Result<void>> sync_handle(std::shared_ptr<Handle> handle, bool data_only);
   Task<Result<void>> deliver_and_sync_bytes(std::shared_ptr<Handle> handle);

@@ -196,7 +196,6 @@ Opened Handles::add(const File& file, const OpenFlags& flags) {
   const auto size_bits = static_cast<HandleId>(std::countr_zero(file->layout().block_size));
   const HandleId id = next_number_++ << 5 | size_bits;
   handles_.emplace(id, std::make_shared<Handle>(file, flags));
-  reporter_.record_handle(file);
   if (std::exchange(file->ledger_, inodes_.ledger) == nullptr) file->save();
   ++file->use_.handle_count;
   if (flags.write) ++file->use_.writer_count;

@@ -90,7 +90,7 @@ Task<void> MetaserverWatch::look_at(File file, bool is_new_session) {
     writer_.drop(file, refreshed.error());
   else if (is_new_session && file->is_truncated_elsewhere_since(cut))
     writer_.drop(file, Error{ErrorCode::Io, "the file was truncated while the session was lost"});
-  // A restarted metaserver may have lost the mark. Where nothing is to be written any more, the report is enough.
+  // A restore may have taken the mark. Where nothing is to be written any more, the report is enough.
   const bool is_written = file->use().writer_count > 0 || file->writes().has_queued();
   if (is_new_session || is_written) reporter_.forget_mark(file);
   // Before what is queued goes on under the new session.

@@ -84,20 +84,15 @@ Task<Result<Answered<MakeRequest>>> Names::make_inode(MakeRequest request) {
   cache_.learn_alone(parent, answer->is_alone, answer->as_of);
   inodes_.record_name(answer->reply.inode, std::move(name));
   if (S_ISDIR(answer->reply.mode)) cache_.learn_new_directory(answer->reply.inode, answer->as_of);
-  MENDFS_CO_TRY_VOID(co_await record_change(parent, answer->change));
   co_return std::move(*answer);
 }
 
 template <class Request>
 Task<Result<void>> Names::change_directory(Request request) {
   MENDFS_CO_TRY_VOID(check_writable(options_));
-  std::vector<InodeNumber> parents{request.parent};
-  if constexpr (std::is_base_of_v<RenameRequest, Request>) parents.push_back(request.new_parent);
   auto answer = co_await meta_.call(std::move(request));
   if (!answer) co_return answer.error();
   writer_.expect_space();
-  for (std::size_t i = 0; i < parents.size(); ++i)
-    MENDFS_CO_TRY_VOID(co_await record_change(parents[i], answer->change));
   co_return Result<void>{};
 }
 
@@ -111,7 +106,6 @@ Task<Result<Attributes>> Names::link(LinkRequest request) {
   if (answer.code() == ErrorCode::Exists) cache_.learn_that_it_exists(parent, name);
   if (!answer) co_return answer.error();
   cache_.learn_alone(parent, answer->is_alone, answer->as_of);
-  MENDFS_CO_TRY_VOID(co_await record_change(parent, answer->change));
   co_return inodes_.view(answer->reply, answer->change.epoch);
 }
 
@@ -199,56 +193,6 @@ Task<void> Names::read_whole(InodeNumber directory) {
   being_read_.erase(directory);
 }
 
-/// A name in the directory was made or removed by this mount.
-Task<Result<void>> Names::record_change(InodeNumber directory, Change change) {
-  changed_[{directory, change.epoch}] = change.index;
-  save(directory);
-  if (!options_.dirsync) co_return Result<void>{};
-  co_return co_await sync(directory);
-}
-
-/// Changes by this mount survive a power cut afterwards. Io, once: some were lost in one.
-Task<Result<void>> Names::sync(InodeNumber directory) {
-  const std::vector<Change> changes = changes_of(directory);
-  bool is_lost = false;
-  for (const Change& change : changes) {
-    const Result<void> durable = co_await meta_.make_durable(change);
-    is_lost = is_lost || durable.code() == ErrorCode::Stale;
-    if (!durable && durable.code() != ErrorCode::Stale) co_return durable;
-  }
-  // Only after the last wait: a sync that is cancelled must leave a loss for the next one.
-  for (const Change& change : changes) {
-    const auto entry = changed_.find({directory, change.epoch});
-    if (entry != changed_.end() && entry->second == change.index) changed_.erase(entry);
-  }
-  if (is_lost) co_return lost_in_a_power_cut();
-  save(directory);
-  co_return Result<void>{};
-}
-
-Task<Result<void>> Names::sync_all() {
-  std::set<InodeNumber> directories;
-  for (const auto& [key, index] : changed_) directories.insert(key.first);
-  Result<void> worst;
-  for (const InodeNumber directory : directories) {
-    const Result<void> durable = co_await sync(directory);
-    if (!durable) worst = durable;
-  }
-  if (!worst) co_return worst;
-  auto answer = co_await meta_.call(SyncMetaRequest{});
-  if (!answer) co_return answer.error();
-  co_return Result<void>{};
-}
-
-Task<Result<void>> Names::sync_directory(InodeNumber inode) {
-  MENDFS_CO_TRY_VOID(co_await sync(inode));
-  // Another mount may have changed it. Not since the answer that is cached: its call would have waited for this mount.
-  if (cache_.attributes(inode) && meta_.is_all_durable()) co_return Result<void>{};
-  auto answer = co_await meta_.call(SyncMetaRequest{});
-  if (!answer) co_return answer.error();
-  co_return Result<void>{};
-}
-
 Task<Result<std::string>> Names::read_link(InodeNumber inode) {
   ReadLinkRequest request;
   request.inode = inode;
@@ -283,7 +227,6 @@ Task<Result<void>> Names::change_xattr(Request request) {
   const InodeNumber inode = request.inode;
   auto answer = co_await meta_.call(std::move(request), inode);
   if (!answer) co_return answer.error();
-  reporter_.record_set(inode, answer->change);
   if (const File file = inodes_.find(inode)) {
     // An ACL is seen in the mode, and who writes has to know of capabilities.
     MENDFS_CO_TRY_VOID(co_await inodes_.refresh_uncut(file));
@@ -327,33 +270,6 @@ Task<Result<FolderReply>> Names::ask_folder(FolderRequest request, Time now) {
   if (!answer) co_return answer.error();
   if (!only_reads) writer_.expect_space();
   co_return std::move(answer->reply);
-}
-
-void Names::forget_durable() {
-  for (auto entry = changed_.begin(); entry != changed_.end();) {
-    const auto [directory, epoch] = entry->first;
-    const bool is_durable = meta_.is_durable({.epoch = epoch, .index = entry->second});
-    entry = is_durable ? changed_.erase(entry) : std::next(entry);
-    if (is_durable) save(directory);
-  }
-}
-
-std::vector<Change> Names::changes_of(InodeNumber directory) const {
-  std::vector<Change> changes;
-  const auto first = changed_.lower_bound({directory, 0});
-  for (auto entry = first; entry != changed_.end() && entry->first.first == directory; ++entry)
-    changes.push_back({entry->first.second, entry->second});
-  return changes;
-}
-
-void Names::save(InodeNumber directory) const {
-  if (inodes_.ledger == nullptr) return;
-  const DirectoryNote note{changes_of(directory)};
-  note.changes.empty() ? inodes_.ledger->erase(NoteKind::Directory, directory) : inodes_.ledger->put(directory, note);
-}
-
-void Names::inherit(InodeNumber directory, const DirectoryNote& note) {
-  for (const Change& change : note.changes) changed_[{directory, change.epoch}] = change.index;
 }
 
 }  // namespace mendfs::client

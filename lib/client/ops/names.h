@@ -1,10 +1,8 @@
 // Names, directories, links and extended attributes: passed to the metaserver, with what this mount knows better put
-// into the answers. Remembers which directories this mount has changed, so that an fsync can make the changes durable.
-// Loop thread only.
+// into the answers. Loop thread only.
 #pragma once
 
 #include <cstdint>
-#include <map>
 #include <set>
 #include <string>
 #include <utility>
@@ -56,28 +54,16 @@ class Names {
   Task<Result<void>> remove_xattr(InodeNumber inode, std::string name);
   Task<Result<protocol::StatFsReply>> statfs(InodeNumber at);
   Task<Result<protocol::FolderReply>> ask_folder(protocol::FolderRequest request, Time now);
-  Task<Result<void>> sync_directory(InodeNumber inode);
 
   /// Makes a name and its inode; with the session's write mark if the request says so. The caller has checked that the
   /// mount is writable.
   Task<Result<Answered<protocol::MakeRequest>>> make_inode(protocol::MakeRequest request);
 
-  /// All changes of names survive a power cut afterwards. Io, once: some were lost in one.
-  Task<Result<void>> sync_all();
-  /// Forgets directories whose changes are durable.
-  void forget_durable();
-  /// Another worker has made these changes.
-  void inherit(InodeNumber directory, const DirectoryNote& note);
-
  private:
-  Task<Result<void>> sync(InodeNumber directory);
-  std::vector<Change> changes_of(InodeNumber directory) const;
-  void save(InodeNumber directory) const;
   template <class Request>
   Task<Result<void>> change_xattr(Request request);
   template <class Request>
   Task<Result<void>> change_directory(Request request);
-  Task<Result<void>> record_change(InodeNumber directory, Change change);
   Task<Result<void>> protect_source(const protocol::RenameRequest* request);
   bool may_be_unsynced(InodeNumber parent, const std::string& name);
   Task<void> report_closed();
@@ -92,8 +78,6 @@ class Names {
   Syncer& syncer_;
   Reporter& reporter_;
   std::set<InodeNumber> being_read_;  // directories, whole
-  /// The last change of each directory by this mount in each start of the metaserver, while it may not be durable.
-  std::map<std::pair<InodeNumber, std::uint64_t>, std::uint64_t> changed_;
 };
 
 }  // namespace mendfs::client

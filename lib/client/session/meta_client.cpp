@@ -10,8 +10,6 @@ namespace mendfs::client {
 
 namespace {
 
-/// Of the metaserver: how far each had synced its log, as far as was heard.
-constexpr std::size_t kStartsRemembered = 64;
 /// Clocks of different machines do not run alike.
 constexpr auto kLeaseMargin = std::chrono::seconds(1);
 /// Whoever tries again at once after an error must not hold the loop.
@@ -119,28 +117,9 @@ Task<MetaClient::Reply> MetaClient::ask_once(std::string method, std::string pac
   co_return std::move(*reply);
 }
 
-bool MetaClient::is_durable(const Change& change) const {
-  if (change.index == 0) return true;
-  if (change.epoch == epoch_) return change.index <= durable_;
-  const auto known = durable_before_.find(change.epoch);
-  return known != durable_before_.end() && change.index <= known->second;
-}
-
-Task<Result<void>> MetaClient::make_durable(Change change) {
-  if (is_durable(change)) co_return Result<void>{};
-  protocol::SyncMetaRequest request;
-  request.index = change.index;
-  request.epoch = change.epoch;
-  auto answer = co_await call(std::move(request));
-  if (!answer) co_return answer.error();
-  co_return Result<void>{};
-}
-
 bool MetaClient::has_lease() const {
   return !session_lapsed_ && !fence_heard_ && loop_.now() < renewed_ + timing::kSessionLease - kLeaseMargin;
 }
-
-bool MetaClient::is_silent() const { return loop_.now() - heard_ > timing::kMetaHeard; }
 
 /// What was answered under an older view is not to be cached.
 void MetaClient::learn_view(protocol::MetaReply& reply) {
@@ -159,16 +138,11 @@ void MetaClient::learn(protocol::MetaReply& reply) {
   heard_ = loop_.now();
   if (reply.epoch > epoch_) {
     const bool is_first = epoch_ == 0;
-    durable_before_[epoch_] = durable_;
-    if (durable_before_.size() > kStartsRemembered) durable_before_.erase(durable_before_.begin());
     epoch_ = reply.epoch;
-    durable_ = newest_ = 0;
     view_ = 0;
     newest_list_ = 0;
     if (!is_first && hooks_.on_new_epoch) hooks_.on_new_epoch();
   }
-  durable_ = std::max(durable_, reply.durable);
-  newest_ = std::max(newest_, reply.as_of);
   newest_list_ = std::max(newest_list_, reply.lists);
   newest_freeze_ = std::max(newest_freeze_, reply.newest_freeze);
   learn_view(reply);

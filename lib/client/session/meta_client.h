@@ -6,7 +6,6 @@
 #pragma once
 
 #include <functional>
-#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -29,7 +28,7 @@
 
 namespace mendfs::client {
 
-/// A log entry: its number, 0 for none, and the metaserver's start that answered with it. A power cut may take the end
+/// A log entry: its number, 0 for none, and the metaserver's start that answered with it. A restore may take the end
 /// of the log, and then other entries get the numbers.
 struct Change {
   std::uint64_t epoch = 0;
@@ -58,7 +57,7 @@ class MetaClient {
   /// What the filesystem is asked and told. All are set before mount().
   struct Hooks {
     std::function<bool(InodeNumber)> is_open;
-    /// The metaserver has restarted: what it knew and had not synced may be gone.
+    /// The metaserver has restarted, or another one leads. After a restore, changes that were answered may be gone.
     std::function<void()> on_new_epoch;
     /// Before the caller has the reply to a change.
     std::function<void(const protocol::MetaReply&)> on_changed;
@@ -127,12 +126,6 @@ class MetaClient {
   void hear_of_fence(const SessionId& session);
   /// Who holds what may have changed: on_ring() comes soon.
   void expect_new_lists();
-  /// Whether it is known to survive a power cut.
-  bool is_durable(const Change& change) const;
-  /// Whether all changes do that any answer has known of.
-  bool is_all_durable() const { return newest_ <= durable_; }
-  /// Waits until it does. Stale: it was lost in one.
-  Task<Result<void>> make_durable(Change change);
   /// The metaserver's start that was heard of last.
   std::uint64_t epoch() const { return epoch_; }
   /// protocol::MetaReply::view, as it was last heard.
@@ -141,8 +134,6 @@ class MetaClient {
   std::uint64_t newest_list() const { return newest_list_; }
   /// The greatest protocol::MetaReply::newest_freeze.
   std::uint64_t newest_freeze() const { return newest_freeze_; }
-  /// It has not said anything for a moment, and may have restarted.
-  bool is_silent() const;
   /// What the metaserver's clock says: the one that all times come from.
   WallTime wall_now() const { return clock_.at(loop_.now()).value_or(loop_.wall_now()); }
   /// Whether an inode was, in a renewal on its way, given up for good: opening it is too late.
@@ -196,9 +187,6 @@ class MetaClient {
   std::uint64_t newest_freeze_ = 0;
   MetaserverClock clock_;
   Time heard_{};
-  std::uint64_t durable_ = 0;
-  std::uint64_t newest_ = 0;                               // of the log entries that answers were as of
-  std::map<std::uint64_t, std::uint64_t> durable_before_;  // in earlier epochs
   Scope scope_;
 };
 

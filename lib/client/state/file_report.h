@@ -7,7 +7,6 @@
 #include <optional>
 
 #include "client/session/meta_client.h"
-#include "client/state/unsynced_attributes.h"
 #include "protocol/meta/meta.h"
 
 namespace mendfs::client {
@@ -57,10 +56,7 @@ struct FileReport {
   bool is_told_soon = false;  // the file was closed, and a call for many is about to report it and to remove its mark
   std::uint64_t mark_epoch = 0;  // in which it was set last
 
-  /// Our last change of the file, as far as it may not be durable.
-  Change last_change;
-  UnsyncedAttributes sets;
-  /// The last time of a write that was reported and is durable.
+  /// The last time of a write that an fsync has reported.
   std::optional<std::int64_t> durable_mtime;
 };
 

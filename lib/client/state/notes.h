@@ -42,8 +42,9 @@ struct FileNote {
   std::uint64_t committed_end = 0;
   std::vector<UnsyncedPart> unsynced;
   Unreported unreported;  // only its times: no call returns before a new mode or owner is reported
-  Change last_change;
-  Change last_set;
+  // These two are unused. They keep the layout of the notes that workers before 2.0.0 have left.
+  Change last_change = {};
+  Change last_set = {};
   template <class V>
   void fields(V& v) {
     v("attributes", attributes);
@@ -107,16 +108,6 @@ struct LocksNote {
   void fields(V& v) {
     v("locks", locks);
     v("taken", taken);
-  }
-};
-
-/// By inode: a directory whose changes may not be durable.
-struct DirectoryNote {
-  static constexpr NoteKind kKind = NoteKind::Directory;
-  std::vector<Change> changes;
-  template <class V>
-  void fields(V& v) {
-    v("changes", changes);
   }
 };
 

@@ -26,8 +26,6 @@ OpenFile::OpenFile(Loop& loop, const FileNote& note) : OpenFile(loop, note.attri
   for (const UnsyncedPart& part : note.unsynced) unsynced_.add(part);
   unsynced_.doubt();  // nobody has watched the servers meanwhile
   report_.unreported = note.unreported;
-  report_.last_change = note.last_change;
-  report_.sets.add(note.last_set);
   use_.has_untold_loss = note.has_untold_loss;
   use_.last_used = loop.now();
 }
@@ -43,17 +41,13 @@ void OpenFile::save() {
                                .has_holes = writes_.has_holes(),
                                .committed_end = writes_.committed_end(),
                                .unsynced = unsynced_.parts(),
-                               .unreported = report_.unreported,
-                               .last_change = report_.last_change,
-                               .last_set = report_.sets.oldest()});
+                               .unreported = report_.unreported});
 }
 
 void OpenFile::learn(const protocol::Attributes& newer, std::uint64_t epoch) {
   is_only_noted_ = false;
   epoch_ = std::max(epoch_, epoch);
-  // What a restarted metaserver has found is durable.
-  if (report_.last_change.epoch < epoch) report_.last_change = {};
-  // A later start of the metaserver knows less: it lost the end of its log in a power cut.
+  // After a restore, a later start of the metaserver knows less.
   const bool is_lost = epoch > attributes_.change >> kEpochShift;
   if (newer.change < attributes_.change && !is_lost) return;
   if (newer.data() != attributes_.data() || newer.layout != attributes_.layout) {

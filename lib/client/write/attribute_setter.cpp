@@ -47,7 +47,6 @@ Task<Result<Attributes>> AttributeSetter::set(SetAttributesRequest request, Meta
   }
   auto answer = co_await meta_.call(request, inode);
   if (!answer) co_return answer.error();
-  reporter_.record_set(inode, answer->change);
   co_return inodes_.view(answer->reply, answer->change.epoch);
 }
 
@@ -71,7 +70,7 @@ Task<Result<Attributes>> AttributeSetter::set_on_open_file(File file, SetAttribu
   for (;;) {
     const std::uint64_t epoch = file->epoch();
     MENDFS_CO_TRY_VOID(co_await set_by_itself(file, request, condition));
-    // A power cut may have taken the size that was reported. Then the metaserver has seen nothing to cut off.
+    // A restore may have taken the size that was reported. Then the metaserver has seen nothing to cut off.
     if (!request.size || file->writes().end() <= *request.size || file->epoch() == epoch) co_return file->view();
   }
 }
@@ -130,7 +129,6 @@ Task<Result<void>> AttributeSetter::set_by_itself(File file, SetAttributesReques
     co_return answer.error();
   }
   file->learn(answer->reply, answer->change.epoch);
-  reporter_.record_set(file->inode, answer->change);
   if (size && file->attributes().cuts.number() != cut_before) writer_.cut(file, *size);
   writer_.send_now(file);
   Reporter::remove_attributes(file, request);

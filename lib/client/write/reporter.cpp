@@ -16,15 +16,6 @@ using protocol::Attributes;
 
 namespace {
 
-/// What a program has chosen cannot be found again if the metaserver loses it.
-bool has_chosen_values(const Unreported& unreported, const Attributes& known) {
-  return unreported.is_mtime_set || unreported.atime || unreported.changes_mode_or_owner(known);
-}
-
-bool is_yet_to_be_synced(const Change& change, const MetaClient& meta) {
-  return change.epoch == meta.epoch() && !meta.is_durable(change);
-}
-
 /// Adds to `condition` that the size of a report is not taken back. Else the next session would repeat it.
 MetaClient::Condition while_size_stands(const File& file, const MetaClient::Condition* condition) {
   return [file, undos = file->writes().undo_count(),
@@ -66,42 +57,10 @@ void Reporter::record_open(const File& file, bool for_writing, const SessionId& 
   // A session that lapsed meanwhile has taken the mark along: the first write sets it again.
   if (for_writing) report.has_mark = session == meta_.session() && !unmarked_early_.contains(file->inode);
   if (for_writing) report.mark_epoch = std::max(report.mark_epoch, change.epoch);
-  report.last_change = std::max(report.last_change, change);
 }
 
-void Reporter::record_set(InodeNumber inode, const Change& change) {
-  forget_old_sets();
-  recent_sets_.emplace_back(inode, change);
-  all_sets_.forget_durable(meta_);
-  all_sets_.add(change);
-  if (const File file = inodes_.find(inode)) {
-    record_change(file, change);
-    file->report_.sets.forget_durable(meta_);
-    file->report_.sets.add(change);
-    file->save();
-  }
-}
-
-void Reporter::forget_old_sets() {
-  while (!recent_sets_.empty() && !is_yet_to_be_synced(recent_sets_.front().second, meta_)) recent_sets_.pop_front();
-}
-
-void Reporter::record_handle(const File& file) {
-  forget_old_sets();
-  for (const auto& [inode, change] : recent_sets_) {
-    if (inode != file->inode || !is_yet_to_be_synced(change, meta_)) continue;
-    record_change(file, change);
-    file->report_.sets.add(change);
-  }
-}
-
-void Reporter::record_change(const File& file, const Change& change) {
-  file->report_.last_change = std::max(file->report_.last_change, change);
-}
-
-void Reporter::record_clone(const File& file, const Change& change) {
+void Reporter::record_clone(const File& file) {
   file->report_.may_owe = false;
-  record_change(file, change);
   file->save();
 }
 
@@ -220,14 +179,13 @@ protocol::ReportRequest Reporter::make_report(const File& file, bool closes) {
 }
 
 /// The metaserver has taken a report of `reported`, and says what the file is now.
-void Reporter::take_in(const File& file, const Attributes& known, const Change& change, const Unreported& reported,
+void Reporter::take_in(const File& file, const Attributes& known, std::uint64_t epoch, const Unreported& reported,
                        Asked asked) {
   FileReport& report = file->report_;
   // If nobody asked for this, the kernel does not know.
   const bool is_news = asked == Asked::ByNobody && known.change != file->attributes().change;
   if (is_news) cache_.forget_given_unless_dropped(file->inode);
-  file->learn(known, change.epoch);
-  report.last_change = std::max(report.last_change, change);
+  file->learn(known, epoch);
   report.unreported.remove(reported);
   file->save();
 }
@@ -239,14 +197,12 @@ Task<Result<void>> Reporter::send_report(File file, bool closes, Asked asked, co
     const Unreported reported = report.unreported;
     const std::uint64_t size = file->writes().committed_end();
     protocol::ReportRequest request = make_report(file, closes);
-    const bool is_set = has_chosen_values(reported, file->attributes());
     const MetaClient::Condition is_current = while_size_stands(file, condition);
     auto answer = co_await meta_.call(std::move(request), file->inode, &is_current);
     if (answer) {
       if (closes) report.is_written = false;
-      take_in(file, answer->reply, answer->change, reported, asked);
+      take_in(file, answer->reply, answer->change.epoch, reported, asked);
       inodes_.rooms.learn(file, answer->rooms, answer->change.epoch);
-      if (is_set) record_set(file->inode, answer->change);
       // What was reported before is lost: once more, with this.
       if (size > file->attributes().size) continue;
       co_return Result<void>{};
@@ -263,10 +219,6 @@ Task<Result<void>> Reporter::send_report(File file, bool closes, Asked asked, co
 }
 
 Task<Result<void>> Reporter::report_for_close(File file) {
-  // A power cut of the metaserver may have taken what it was told last.
-  const bool may_be_lost =
-      !meta_.is_durable(file->report_.last_change) && (meta_.is_silent() || file->epoch() != meta_.epoch());
-  if (!file->is_to_report() && may_be_lost) MENDFS_CO_TRY_VOID(co_await inodes_.refresh(file));
   if ((!file->is_to_report() && !has_unannounced_bytes(*file)) || may_owe(*file)) co_return Result<void>{};
   Task<Result<void>> work = report_and_announce(file);
   co_return co_await background_.run(std::move(work));
@@ -284,11 +236,9 @@ Task<Result<void>> Reporter::report_and_announce(File file) {
   co_return Result<void>{};
 }
 
-void Reporter::record_report(const File& file, const Attributes& known, const Change& change) {
+void Reporter::record_report(const File& file, const Attributes& known, std::uint64_t epoch) {
   const Unreported reported = file->report_.unreported;
-  const bool is_set = has_chosen_values(reported, file->attributes());
-  take_in(file, known, change, reported, Asked::ByNobody);
-  if (is_set) record_set(file->inode, change);
+  take_in(file, known, epoch, reported, Asked::ByNobody);
 }
 
 bool Reporter::is_busy(const OpenFile& file) {
@@ -296,26 +246,17 @@ bool Reporter::is_busy(const OpenFile& file) {
 }
 
 Task<Result<void>> Reporter::sync(File file) {
-  FileReport& report = file->report_;
   for (;;) {
-    MENDFS_CO_TRY_VOID(co_await report.sets.sync(meta_));
-    const std::optional<std::int64_t> mtime = report.unreported.mtime;
-    MENDFS_CO_TRY_VOID(co_await this->report(file));
-    const bool is_reported = mtime && file->attributes().mtime == *mtime;
-    const Change change = report.last_change;
-    const Result<void> durable = co_await meta_.make_durable(change);
-    // The metaserver lost the end of its log in a power cut, and perhaps our last report with it: once more.
-    if (durable.code() == ErrorCode::Stale || file->epoch() != meta_.epoch()) continue;
-    if (!durable) co_return durable;
-    if (is_reported) report.durable_mtime = mtime;
-    if (report.last_change == change) report.last_change = {};
-    // A report that was on its way may have set something, just before a power cut.
-    co_return co_await report.sets.sync(meta_);
+    const std::optional<std::int64_t> mtime = file->report_.unreported.mtime;
+    MENDFS_CO_TRY_VOID(co_await report(file));
+    // A restore may have taken the report, so it is checked again in each new epoch.
+    if (file->epoch() != meta_.epoch()) continue;
+    if (mtime && file->attributes().mtime == *mtime) file->report_.durable_mtime = mtime;
+    co_return Result<void>{};
   }
 }
 
 bool Reporter::needs_sync(const OpenFile& file, bool data_only) const {
-  if (!meta_.is_durable(file.report_.last_change) || !file.report_.sets.are_durable(meta_)) return true;
   return file.is_longer_than_reported() || (!data_only && (file.epoch() != meta_.epoch() || needs_times_sync(file)));
 }
 
@@ -424,7 +365,7 @@ Task<void> Reporter::report_together(std::vector<File> files) {
       const auto known = std::find_if(taken.begin(), taken.end(), is_of_file);
       if (known != taken.end()) {
         file->report_.is_written = false;
-        take_in(file, *known, answer->change, news, Asked::ByNobody);
+        take_in(file, *known, answer->change.epoch, news, Asked::ByNobody);
         continue;
       }
       // It was refused, or is not heard of any more: once more, alone.

@@ -7,7 +7,6 @@
 #pragma once
 
 #include <cstdint>
-#include <deque>
 #include <set>
 #include <utility>
 #include <vector>
@@ -53,18 +52,12 @@ class Reporter {
   };
   /// It was made, and record_open() called.
   void record_made(const File& file);
-  /// It was changed at the metaserver: an fsync makes that durable.
-  static void record_change(const File& file, const Change& change);
   /// It has become a clone. The metaserver has told others its size, so nothing is owed any more.
-  static void record_clone(const File& file, const Change& change);
-  /// An attribute was changed, which nobody reports again.
-  void record_set(InodeNumber inode, const Change& change);
-  /// Call it with each new handle: its fsync also covers what was set just before the open.
-  void record_handle(const File& file);
+  static void record_clone(const File& file);
   /// A chown has changed nothing but the ctime. Requires: may_owe().
   void record_same_owner(const File& file);
   /// Somebody else has reported all that there was, and this is the answer.
-  void record_report(const File& file, const protocol::Attributes& known, const Change& change);
+  void record_report(const File& file, const protocol::Attributes& known, std::uint64_t epoch);
   /// The metaserver may have lost the write mark.
   void forget_mark(const File& file) { file->report_.has_mark = false; }
 
@@ -72,7 +65,7 @@ class Reporter {
   Task<Result<void>> ensure_mark(File file);
   /// Reports what is committed.
   Task<Result<void>> report(File file);
-  /// The same of all files that were written, and the marks of those that may be: a power cut may have taken both.
+  /// The same of all files that were written, and the marks of those that may be: a restore may have taken both.
   /// Waits until `deadline` at most.
   Task<void> report_again(Time deadline);
   /// The same, for others to see how far the file has come. If it fails, it is due again.
@@ -98,13 +91,8 @@ class Reporter {
   /// Whether it has something to do for the file.
   static bool is_busy(const OpenFile& file);
 
-  /// For fsync: size, times and attributes survive a power cut. Io, until forget_loss(): attributes were lost in one.
+  /// For fsync: size and times survive a power cut afterwards.
   Task<Result<void>> sync(File file);
-  /// The same for the attributes that this mount has set, also of files that are not open.
-  Task<Result<void>> sync_sets() { return all_sets_.sync(meta_); }
-  /// The program gets the error of sync(), or that of sync_sets().
-  static void forget_loss(const File& file) { file->report_.sets.forget_loss(); }
-  void forget_loss() { all_sets_.forget_loss(); }
   /// Whether that needs any message. `data_only`: times may lag.
   bool needs_sync(const OpenFile& file, bool data_only) const;
 
@@ -117,7 +105,7 @@ class Reporter {
   void add_attributes(const File& file, const protocol::SetAttributesRequest& request);
   /// The metaserver has taken the request by itself: no report undoes it.
   static void remove_attributes(const File& file, const protocol::SetAttributesRequest& request);
-  /// A metaserver that has restarted may have lost what it was told: asks what it knows.
+  /// A new epoch may have begun with a restore, which loses what the metaserver was told. Asks what it knows.
   Task<Result<void>> confirm(File file);
   enum class Asked { ByNobody, ByTheKernel };
   /// Reports now. With `closes` the write mark is removed, too.
@@ -131,7 +119,7 @@ class Reporter {
   Task<Result<void>> report_and_announce(File file);
   Task<void> report_all(std::vector<File> files, Promise<Unit> done);
   protocol::ReportRequest make_report(const File& file, bool closes);
-  void take_in(const File& file, const protocol::Attributes& known, const Change& change, const Unreported& reported,
+  void take_in(const File& file, const protocol::Attributes& known, std::uint64_t epoch, const Unreported& reported,
                Asked asked);
   Task<void> report_later(File file);
   bool needs_times_sync(const OpenFile& file) const;
@@ -141,7 +129,6 @@ class Reporter {
   Task<void> report_together(std::vector<File> files);
   Task<void> report_anyway(File file);
   Task<void> unmark(protocol::UnmarkRequest request);
-  void forget_old_sets();
 
   Loop& loop_;
   Background& background_;
@@ -154,8 +141,6 @@ class Reporter {
   std::set<InodeNumber> unmarked_early_;  // while they were being made or opened
   std::size_t unmarks_ = 0;               // under way, for such files
   Signal unmarked_;
-  std::deque<std::pair<InodeNumber, Change>> recent_sets_;  // until they are durable
-  UnsyncedAttributes all_sets_;
 };
 
 }  // namespace mendfs::client

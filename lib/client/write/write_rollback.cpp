@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "base/assert.h"
-#include "client/write/reporter.h"
 
 namespace mendfs::client {
 
@@ -29,7 +28,6 @@ Task<void> WriteRollback::truncate(File file) {
       if (answer) {
         cache_.forget_given(file->inode);
         file->learn(answer->reply, answer->change.epoch);
-        Reporter::record_change(file, answer->change);
       }
     }
     // More was given up meanwhile.

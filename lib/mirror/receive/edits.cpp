@@ -22,15 +22,6 @@ protocol::SetAttributesRequest times_request(InodeNumber inode, std::int64_t mti
   return request;
 }
 
-/// Else a power cut could take the mtime, and later calls would still give the file its mode.
-Task<Result<void>> set_durably(client::Filesystem& files, protocol::SetAttributesRequest request) {
-  MENDFS_CO_TRY(const protocol::Attributes set, co_await files.set_attributes(request));
-  MENDFS_CO_TRY_VOID(co_await files.sync_directory(request.inode));
-  MENDFS_CO_TRY(const SeenFile kept, co_await see_inode(files, request.inode));
-  if (kept.attributes.mtime_set_at == set.mtime_set_at) co_return Result<void>();
-  co_return Error{ErrorCode::Unavailable, "its mtime was lost in a power cut, or somebody has changed it. Try again"};
-}
-
 }  // namespace
 
 protocol::MakeRequest make_request(InodeNumber parent, std::string name, const FileState& state) {
@@ -62,7 +53,7 @@ Task<Result<void>> set_state(client::Filesystem& files, InodeNumber inode, FileS
   // its mtime (guard.h).
   const auto is_capability = [](const protocol::Xattr& one) { return one.name == protocol::kCapabilityName; };
   if (gets_mode_early(wanted)) {
-    MENDFS_CO_TRY_VOID(co_await set_durably(files, rest));
+    MENDFS_CO_TRY_VOID(co_await files.set_attributes(rest));
     // A directory keeps them, so one that is not wanted must still be removed.
     if (rest.uid && std::ranges::any_of(wanted.xattrs, is_capability)) std::erase_if(present.xattrs, is_capability);
     rest.uid = rest.gid = std::nullopt;

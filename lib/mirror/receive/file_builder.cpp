@@ -95,7 +95,7 @@ Task<Result<void>> FileBuilder::put(FileState state, MaybeFile from, bool is_sam
   after_ = state;
   if (is_same && live_ && (is_linked_ ? live_->origin == from->origin : have_same_bytes(*live_, *from))) {
     inode_ = live_->origin;
-    // Its first name has set the state, unless a power cut took that. To set it again would hide a write since.
+    // Its first name has set the state, unless a restore took that. To set it again would hide a write since.
     const bool is_old = before_ && have_same_bytes(*live_, *before_);
     const bool lacks_state = is_unfinished(live_->attributes) && live_->attributes.mtime_set_at == 0;
     present_ = is_linked_ && !is_old && !lacks_state ? std::move(state) : state_of(*live_);

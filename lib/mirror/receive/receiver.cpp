@@ -265,8 +265,7 @@ Task<Result<void>> Receiver::save_progress(Applier& applier, ProgressNote& note)
   std::string packed = pack(note, kStreamLevel);
   // A very deep place is not noted. The one before stays true.
   if (packed.size() > protocol::kXattrValueSizeMax) co_return Result<void>();
-  MENDFS_CO_TRY_VOID(co_await set_note(folder_, std::string(kProgressName), std::move(packed)));
-  co_return co_await folder_.files().sync_all();
+  co_return co_await set_note(folder_, std::string(kProgressName), std::move(packed));
 }
 
 Task<Result<void>> Receiver::spoil(ProgressNote note, std::string what) {
@@ -295,8 +294,6 @@ Task<Result<void>> Receiver::finish(ProgressNote note) {
     if (is_right)
       MENDFS_CO_TRY_VOID(
           co_await set_note(folder_, std::string(protocol::kArrivalName), pack(note.arrival, kStreamLevel)));
-    // What a power cut takes of these steps must not look like somebody's change.
-    MENDFS_CO_TRY_VOID(co_await folder_.files().sync_all());
     if (!is_right) co_return co_await spoil(std::move(note));
   }
   MENDFS_CO_TRY(const Snapshot taken, co_await folder_.take(name));
@@ -313,7 +310,7 @@ Task<Result<void>> Receiver::finish(ProgressNote note) {
   }
   MENDFS_CO_TRY_VOID(co_await remove_notes(folder_));
   if (note.base_name == kOwnBaseName) MENDFS_CO_TRY_VOID(co_await folder_.drop(kOwnBaseName));
-  co_return co_await folder_.files().sync_all();
+  co_return Result<void>();
 }
 
 }  // namespace mendfs::mirror

@@ -176,7 +176,7 @@ struct ClaimedFile {
 };
 
 /// All locks that this session has: said once in each start of the metaserver, which may have lost the last changes in
-/// a power cut, and at the beginning of a session that follows a lapsed one. Until every mount has said so, locks are
+/// a restore, and at the beginning of a session that follows a lapsed one. Until every mount has said so, locks are
 /// granted to nobody. What was granted in an earlier log entry than this one, and is not listed, is gone.
 struct ClaimLocksRequest {
   static constexpr const char* kMethod = "fs.claim_locks";

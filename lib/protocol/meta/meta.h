@@ -340,22 +340,4 @@ struct StatFsRequest {
   }
 };
 
-/// Answered once log entries up to `index` survive a power cut (0: all there are now).
-struct SyncMetaRequest {
-  static constexpr const char* kMethod = "fs.sync";
-  static constexpr bool kMayChange = false;
-  using Reply = Nothing;
-  CallHeader call;
-  /// 0: all changes there are. Else a change that was answered, and the epoch of the answer: Stale when a power cut may
-  /// have taken it.
-  std::uint64_t index = 0;
-  std::uint64_t epoch = 0;
-  template <class V>
-  void fields(V& v) {
-    v("call", call);
-    v("index", index);
-    v("epoch", epoch);
-  }
-};
-
 }  // namespace mendfs::protocol

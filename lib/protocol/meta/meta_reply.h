@@ -149,11 +149,11 @@ struct Room {
 struct MetaReply {
   ErrorCode code = ErrorCode::Ok;
   std::string message;
-  std::uint64_t index = 0;    // the log entry of this change, 0 if it made none
-  std::uint64_t durable = 0;  // entries up to this one survive a power cut
-  std::uint64_t epoch = 0;    // this start of the metaserver
-  std::uint64_t as_of = 0;    // the last log entry that body and `touched` know of
-  std::int64_t time = 0;      // by the metaserver's clock, when it answered
+  std::uint64_t index = 0;   // the log entry of this change, which is durable; 0 if it made none
+  std::uint64_t unused = 0;  // keeps the layout in which programs before 2.0.0 read their refusal
+  std::uint64_t epoch = 0;   // this start of the metaserver
+  std::uint64_t as_of = 0;   // the last log entry that body and `touched` know of
+  std::int64_t time = 0;     // by the metaserver's clock, when it answered
   /// When it rises, the session keeps nothing of what it was answered under a lower one.
   std::uint64_t view = 0;
   /// The newest list of holders that any mount may know. What it has written since, those who left a list lack.
@@ -174,7 +174,7 @@ struct MetaReply {
     v("code", code);
     v("message", message);
     v("index", index);
-    v("durable", durable);
+    v("durable", unused);
     v("epoch", epoch);
     v("as_of", as_of);
     v("time", time);

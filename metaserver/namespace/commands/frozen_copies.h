@@ -11,13 +11,12 @@ namespace mendfs::metaserver {
 
 /// Stores the copy and answers it. Changes `file`, which the caller stores. Requires: it is a regular file.
 ///
-/// If the file is open for writing, its writers go on in a new layer, and the command must be one that
-/// must_be_durable_first(). Otherwise any command will do. The copy of such a file is not settled: its size and its
-/// last bytes are open until the LayerSettler has asked the holders (Namespace::is_settled()). Not so if the only
-/// writer is `asking`, which has reported all that it wants kept. A copy that is not settled has the present time as
-/// its mtime.
+/// If the file is open for writing, its writers go on in a new layer. The copy of such a file is not settled: its size
+/// and its last bytes are open until the LayerSettler has asked the holders (Namespace::is_settled()). Not so if the
+/// only writer is `asking`, which has reported all that it wants kept. A copy that is not settled has the present time
+/// as its mtime.
 ///
-/// Write marks that a power cut took are not seen: wait for Namespace::are_marks_back() first.
+/// Write marks that a restore took are not seen: wait for Namespace::are_marks_back() first.
 Result<InodeRecord> take_frozen_copy(Context& context, InodeRecord& file, const SessionId& asking = {});
 
 /// The copy is deleted once nobody has it open. Any command will do. Requires: it has no name, and the trash does not

@@ -1,8 +1,7 @@
 // Makes layers, and counts who lies on them (records/layering.h).
 //
 // These functions change the record that they are given, Attributes::below included, and the caller stores it. They
-// load and store other layers and the counters. What seals or tells something is only for commands that
-// must_be_durable_first().
+// load and store other layers and the counters.
 #pragma once
 
 #include <cstdint>

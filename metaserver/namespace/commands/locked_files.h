@@ -36,7 +36,7 @@ Result<std::vector<InodeNumber>> files_locked_by(State& state, const SessionId& 
 /// The session has none any more.
 Result<void> end_locks(State& state, const SessionId& session);
 
-/// A power cut may have taken the last locks: none is granted before all open sessions have claimed theirs, or ended.
+/// A restore may have taken the last locks: none is granted before all open sessions have claimed theirs, or ended.
 Result<void> expect_claims(State& state);
 /// Those that have not.
 Result<std::vector<SessionId>> unclaimed_sessions(State& state);

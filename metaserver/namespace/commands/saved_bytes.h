@@ -9,8 +9,7 @@
 
 namespace mendfs::metaserver {
 
-/// Call it before a write mark or a cut. It gives the snapshots a frozen copy, and returns that, or 0. It is only for
-/// commands that must_be_durable_first().
+/// Call it before a write mark or a cut. It gives the snapshots a frozen copy, and returns that, or 0.
 Result<InodeNumber> save_bytes(Context& context, InodeRecord& file);
 /// The snapshots have the bytes of `holder` from now on, which has no name and may be the file itself. The caller
 /// stores both. Returns false if no snapshot has the present bytes.

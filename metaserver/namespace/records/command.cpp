@@ -30,16 +30,18 @@ Command::Body& Command::Body::operator=(const Body& other) = default;
 Command::Body& Command::Body::operator=(Body&& other) noexcept = default;
 Command::Body::~Body() = default;
 
-const protocol::CallHeader* call_of(const Command& command) {
+const protocol::CallHeader* call_of(const Command::Body& body) {
   return std::visit(
-      [](const auto& body) -> const protocol::CallHeader* {
-        if constexpr (requires { body.call; })
-          return &body.call;
+      [](const auto& kind) -> const protocol::CallHeader* {
+        if constexpr (requires { kind.call; })
+          return &kind.call;
         else
           return nullptr;
       },
-      command.body);
+      body);
 }
+
+const protocol::CallHeader* call_of(const Command& command) { return call_of(command.body); }
 
 Level since_of(const Command::Body& body) {
   return std::visit([]<class Kind>(const Kind&) { return since_of<Kind>(); }, body);

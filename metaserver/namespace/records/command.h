@@ -224,8 +224,8 @@ struct KeepBytes {
 /// Mode, owner, size or times as a client asks for them. (A request that stands in the log by itself is of an earlier
 /// version: then the session's own write mark made each change of size a cut.)
 struct SetAttributes : protocol::SetAttributesRequest {
-  /// Dataservers hear of a cut and cannot take it back, so the log is synced before one. Without this, a change that
-  /// needs a cut is Unavailable.
+  /// The leader expects a cut, and will tell the dataservers of it before it answers. Without this, a change that needs
+  /// a cut is Unavailable.
   bool may_cut = false;
   template <class V>
   void fields(V& v) {
@@ -350,6 +350,7 @@ Level since_of(const Command::Body& body);
 
 /// The header of a client's request; nullptr for the metaserver's own commands.
 const protocol::CallHeader* call_of(const Command& command);
+const protocol::CallHeader* call_of(const Command::Body& body);
 
 std::string encode(const Command& command);
 /// Malformed when the bytes are no command of a version known here.

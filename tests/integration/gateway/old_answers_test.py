@@ -21,6 +21,8 @@ ALSO_FITS = {"int": {"long", "digits"}, "long": {"int"}, "digits": {"int"}, "str
 # These are there only while a job waits, or once work in the background has ended.
 COMES_AND_GOES = re.compile(r"\.jobs\[]|job_waiting_seconds\.|\.snapshots\.(bytes|largest)|_snapshot_(frees_)?bytes|"
                             r"\.rescue\.dataservers\[]|\.kept_in|\.events\[]\.path")
+# Only clients called these methods, and no client of an earlier release is served.
+RETIRED = {("fs.sync", "method")}
 FORM = (b'--x\r\nContent-Disposition: form-data; name="file"; filename="a"\r\n\r\ntext\r\n--x--\r\n',
         {"Content-Type": "multipart/form-data; boundary=x"})
 
@@ -255,7 +257,7 @@ class OldAnswers(WithGateway):
         old = read_record()
         self.assertEqual(sorted(old), sorted(self.answers), "a new question needs a new record")
         lost = [f"{question}: {path} ({kind})" for question in old
-                for path, kind in lost_keys(old[question], self.answers[question])]
+                for path, kind in lost_keys(old[question] - RETIRED, self.answers[question])]
         self.assertFalse(lost, "these are missing, or have another type")
 
 

@@ -91,7 +91,7 @@ class Names(Twin):
         self.both(go_down, "6,000 bytes of path, one step at a time")
 
     def test_a_large_directory(self):
-        count = 3000
+        count = 1100  # more than the largest page of a listing
         directory = self.mnt / "large"
         directory.mkdir()
         for i in range(count):
@@ -109,7 +109,7 @@ class Names(Twin):
         os.rmdir(directory)
 
     def test_seekdir_goes_on_where_telldir_was(self):
-        count = 3000
+        count = 1100  # more than the largest page of a listing
         directory = self.mnt / "large"
         directory.mkdir()
         for i in range(count):

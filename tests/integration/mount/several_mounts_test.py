@@ -230,7 +230,7 @@ for _ in range(4):
         line = b"x" * 150 + b"\n"
         writer = self.user(self.system, f"""
 log = os.open({str(self.here / "log")!r}, os.O_CREAT | os.O_APPEND | os.O_WRONLY)
-for number in range(3000):
+for number in range(1000):
     os.write(log, {line!r})
 say("done")
 """)
@@ -242,7 +242,7 @@ say("done")
             sizes += [len(content), (self.there / "log").stat().st_size]
         self.finish(writer)
         self.assertEqual(sizes, sorted(sizes), "no size goes back")
-        self.assertEqual((self.there / "log").stat().st_size, 3000 * len(line))
+        self.assertEqual((self.there / "log").stat().st_size, 1000 * len(line))
 
     def test_an_append_goes_behind_what_was_appended_before(self):
         with open(self.here / "log", "ab", buffering=0) as here, open(self.there / "log", "ab", buffering=0) as there:

@@ -12,8 +12,6 @@ namespace {
 
 constexpr std::uint32_t kReadSize = 128 * 1024;
 constexpr std::size_t kClonesMax = 3;  // beside the files of a worker
-/// specification/faults.md: "Metadata operations of the last 50 ms may be lost if nobody fsync'd them."
-constexpr const char* kMadeBeforePowerCut = "a file is gone that was made just before the metaserver lost power";
 
 }  // namespace
 
@@ -36,16 +34,14 @@ std::vector<Journal::File*> FileWorker::die(bool all_delivered) {
     if (file.deleted) continue;
     left.push_back(&file);
     // It may have owed a size to the metaserver, which is then to be found in the data, and some of that is gone.
-    if (journal_.has_lost_all_copies(file)) file.model.lose_told_size(0);
+    if (journal_.has_lost_all_copies(file)) file.model.lose_owed_size();
     // What a full disk refused may not have been told yet.
     if (all_delivered && !mine.has_lost_queue && !file.changing && !may_have_given_up(mine)) {
       file.model.settle_bytes(file.model.mark());
       file.model.change_writer();
-      // A power cut of the metaserver may have taken a truncate that made it longer: no data tells of that.
       // specification/faults.md: "If bytes were stored beyond such a gap, and a later writer of that file is killed
       // too, the file keeps the size that this writer reported last".
-      file.size_untold =
-          !file.size_in_doubt && !file.growth_in_doubt && !file.model.has_untold_gap() && !file.model.may_have_strays();
+      file.size_untold = !file.model.has_untold_gap() && !file.model.may_have_strays();
     } else if (may_have_given_up(mine)) {
       file.model.give_up();
     } else {
@@ -76,8 +72,7 @@ bool FileWorker::failed(Mine& mine, const char* what, const Error& error, bool i
   const bool is_over = loop_.now() >= mine.unlinked_at + kUnlinkedKeptFor || journal_.short_disk_at >= mine.unlinked_at;
   const bool may_be_given_up = mine.removed && is_over && journal_.count_fenced(options_.client) > mine.fenced_before;
   if (error.code == ErrorCode::StaleHandle &&
-      (journal_.excuse(mine.file->may_be_gone, kMadeBeforePowerCut) ||
-       journal_.excuse(may_be_given_up, "ESTALE of a removed file whose session lapsed for long, or on a full disk"))) {
+      journal_.excuse(may_be_given_up, "ESTALE of a removed file whose session lapsed for long, or on a full disk")) {
     mine.file->unlinked = true;
     mine.gone = true;
     return true;
@@ -133,7 +128,7 @@ Task<void> FileWorker::run(Inheritance inheritance, KeptMount* kept) {
     const bool flushed = co_await flush(mine);
     if (!flushed) co_return;
     // Whoever writes the file next builds on the size that the oracle has.
-    if ((mine.lost_bytes || mine.file->growth_in_doubt) && !mine.gone) {
+    if (mine.lost_bytes && !mine.gone) {
       const bool known = co_await learn_size(mine);
       if (!known) co_return;
     }
@@ -150,15 +145,14 @@ Task<bool> FileWorker::take_over(Journal::File* file) {
   const std::optional<protocol::Attributes> found = co_await find(file);
   inherited_.pop_back();
   if (!found) {
-    if (file->inode != 0 && !file->unlinked && !journal_.excuse(file->may_be_gone, kMadeBeforePowerCut))
-      journal_.fail(fmt::format("{}: {} has lost its name", name_, file->name));
+    if (file->inode != 0 && !file->unlinked) journal_.fail(fmt::format("{}: {} has lost its name", name_, file->name));
     file->unlinked = file->deleted = true;
     co_return journal_.failure.empty();
   }
   mine_.push_back({file});
   Mine& mine = mine_.back();
   mine.settled_at = mine.fsync_at = loop_.now();
-  file->unlinked = file->may_be_gone = file->size_in_doubt = file->growth_in_doubt = file->loss_untold = false;
+  file->unlinked = false;
   file->inode = found->inode;
   if (std::exchange(file->may_be_empty, false) && found->size == 0) file->model = FileModel(kBlockSizeDefault);
   if (file->size_untold) file->model.settle(file->model.mark());
@@ -175,11 +169,7 @@ Task<bool> FileWorker::take_over(Journal::File* file) {
 }
 
 Task<bool> FileWorker::step(Mine& mine) {
-  if (mine.file->in_doubt) {
-    const bool clear = co_await resolve(mine);
-    if (!clear) co_return false;
-  }
-  if ((mine.lost_bytes || mine.file->growth_in_doubt) && !mine.gone) {
+  if (mine.lost_bytes && !mine.gone) {
     const bool known = co_await learn_size(mine);
     if (!known || mine.gone || mine.lost_bytes) co_return known;
   }
@@ -223,52 +213,26 @@ Task<bool> FileWorker::step_of(Mine& mine) {
   }
 }
 
-/// After a power cut of the metaserver: its latest changes may be undone (see kMadeBeforePowerCut).
-Task<bool> FileWorker::resolve(Mine& mine) {
-  Journal::File& file = *mine.file;
-  const std::optional<protocol::Attributes> found = co_await find(&file);
-  if (journal_.excuse(found && mine.removed, "a file is back that was removed just before the metaserver lost power")) {
-    mine.removed = false;
-    co_return co_await unlink(mine);
-  }
-  mine.gone = mine.gone || journal_.excuse(!found && !mine.removed && file.may_be_gone, kMadeBeforePowerCut);
-  file.unlinked = mine.removed || mine.gone;
-  if (found) file.may_be_gone = false;
-  if (!found && !file.unlinked) journal_.fail(fmt::format("{}: {} has lost its name", name_, file.name));
-  co_return journal_.failure.empty();
-}
-
-/// Under any name that it may have; nothing: it has none.
+/// Looks under its name, and under the one that a rename of its dead writer was to give it. Nothing: it has neither.
 Task<std::optional<protocol::Attributes>> FileWorker::find(Journal::File* file) {
   begin("looking for " + file->name);
-  for (;;) {
-    file->in_doubt = false;
-    // So that the mount has heard of the restart, and remembers nothing from before.
-    (void)co_await filesystem_.statfs();
-    std::vector<std::string> names{file->name};
-    if (!file->new_name.empty()) names.push_back(file->new_name);
-    names.insert(names.end(), file->other_names.begin(), file->other_names.end());
-    std::optional<protocol::Attributes> found;
-    for (std::size_t i = 0; i < names.size() && !found; ++i) {
-      const std::string name = names[i];
-      const Result<protocol::Attributes> there = co_await filesystem_.lookup(kRootInode, name);
-      if (!there.ok() || (file->inode != 0 && there->inode != file->inode)) continue;
-      found = *there;
-      journal_.excuse(name != file->name && name != file->new_name, "a rename went with the metaserver's power");
-      // A snapshot may have the name from before. The time is one that no power cut goes back to.
-      if (name != file->name) file->old_names.emplace_back(Time{-1}, std::exchange(file->name, name));
-    }
-    if (file->in_doubt) continue;
-    file->new_name.clear();
-    file->other_names.clear();
-    co_return found;
+  std::vector<std::string> names{file->name};
+  if (!file->new_name.empty()) names.push_back(file->new_name);
+  std::optional<protocol::Attributes> found;
+  for (std::size_t i = 0; i < names.size() && !found; ++i) {
+    const std::string name = names[i];
+    const Result<protocol::Attributes> there = co_await filesystem_.lookup(kRootInode, name);
+    if (!there.ok() || (file->inode != 0 && there->inode != file->inode)) continue;
+    found = *there;
+    if (name != file->name) file->old_names.push_back(std::exchange(file->name, name));
   }
+  file->new_name.clear();
+  co_return found;
 }
 
-/// After a write failed: the rest of what was queued goes, or fails too. Or after a truncate was lost.
+/// After a write failed: the rest of what was queued goes, or fails too.
 Task<bool> FileWorker::learn_size(Mine& mine) {
   begin("looking how long " + mine.file->name + " is");
-  mine.file->growth_in_doubt = false;
   const Result<void> flushed = co_await filesystem_.flush(mine.handle);
   if (!flushed.ok()) mine.close_errors.insert(flushed.code());
   if (!flushed.ok()) co_return failed(mine, "flush", flushed.error());
@@ -307,11 +271,9 @@ Task<bool> check_file(client::Filesystem& filesystem, Journal& journal, Journal:
   // What was settled before the open must be seen; power may be lost while we read.
   const FileModel::Seen seen = file.model.seen_by_others();
   const Time begun = journal.now();
-  // Nor need it be there if its creation went with the power of the metaserver, until its writer has looked.
-  const auto may_be_stale = [&] { return file.unlinked || journal.excuse(file.may_be_gone, kMadeBeforePowerCut); };
   client::OpenFlags flags;
   Result<client::Opened> opened = co_await filesystem.open(file.inode, flags);
-  if (opened.code() == ErrorCode::StaleHandle && may_be_stale()) co_return true;
+  if (opened.code() == ErrorCode::StaleHandle && file.unlinked) co_return true;
   if (!opened.ok()) {
     journal.fail(fmt::format("{}: open of {} failed: {} ({})", reader, file.name, to_string(opened.code()),
                              opened.error().message));
@@ -323,7 +285,7 @@ Task<bool> check_file(client::Filesystem& filesystem, Journal& journal, Journal:
     if (!found.ok()) bytes = found.error();
   }
   filesystem.release(opened->handle);
-  if (bytes.code() == ErrorCode::StaleHandle && may_be_stale()) co_return true;
+  if (bytes.code() == ErrorCode::StaleHandle && file.unlinked) co_return true;
   if (journal.excuse_away_copy(bytes.code(), ranges_of(file.layouts), begun)) co_return true;
   if (!bytes.ok()) {
     journal.fail(fmt::format("{}: read of {} failed: {} ({})", reader, file.name, to_string(bytes.code()),

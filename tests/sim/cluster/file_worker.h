@@ -70,10 +70,8 @@ class FileWorker {
     client::HandleId handle = 0;
     InodeNumber made_as = 0;
     Layout made_in = {};
-    bool removed = false;     // by us: it has no name any more
-    bool lost_bytes = false;  // a write failed, and the size is not known
-    /// The metaserver had lost so much when a mode was set that may not be durable.
-    std::optional<std::uint64_t> mode_set = std::nullopt;
+    bool removed = false;                // by us: it has no name any more
+    bool lost_bytes = false;             // a write failed, and the size is not known
     std::size_t fenced_before = 0;       // sessions of this mount, when it was removed
     Time unlinked_at{};                  // when that began
     Time settled_at{};                   // when a flush or an fsync last succeeded
@@ -86,7 +84,7 @@ class FileWorker {
     bool may_report_again = false;  // the worker died at that moment
     bool has_lost_queue = false;    // with a worker, and the oracle does not know yet
 
-    bool is_known() const { return !gone && !lost_bytes && !file->in_doubt && !file->growth_in_doubt; }
+    bool is_known() const { return !gone && !lost_bytes; }
     Ranges unsettled_ranges() const { return ranges_of(file->layouts, unsettled); }
   };
   /// `model`: it is to be a clone with these bytes.
@@ -112,7 +110,7 @@ class FileWorker {
   Task<bool> write_synced(Mine& mine);
   Task<bool> flush(Mine& mine);
   Task<bool> truncate(Mine& mine);
-  Task<bool> truncate_to(Mine& mine, std::uint64_t size, bool grows);
+  Task<bool> truncate_to(Mine& mine, std::uint64_t size);
   Task<bool> punch(Mine& mine);
   Task<bool> change_mode(Mine& mine);
   Task<bool> reopen(Mine& mine);
@@ -121,10 +119,9 @@ class FileWorker {
   Task<bool> unlink(Mine& mine);
   Task<bool> replace(Mine& mine);
   Task<bool> open(Mine& mine);
-  Task<bool> resolve(Mine& mine);
   Task<bool> learn_size(Mine& mine);
   Task<std::optional<protocol::Attributes>> find(Journal::File* file);
-  void settled(Mine& mine, FileModel::Mark mark, std::uint64_t losses_before);
+  void settled(Mine& mine, FileModel::Mark mark);
   /// Whether the mount may have given up a write that was not settled, and not have said so yet.
   bool may_have_given_up(const Mine& mine) const;
   void begin(std::string what);

@@ -12,8 +12,7 @@ Task<bool> FileWorker::clone(std::size_t source) {
   Task<bool> settling = random_.one_in(2) ? sync(mine_[source]) : flush(mine_[source]);
   const bool is_good = co_await std::move(settling);
   const FileModel::Seen seen = file.model.seen_by_others();
-  const bool is_known = std::min(seen.bytes, seen.size) == file.model.mark() && !file.in_doubt && !file.size_in_doubt &&
-                        !file.growth_in_doubt && !file.model.may_show_strays();
+  const bool is_known = std::min(seen.bytes, seen.size) == file.model.mark() && !file.model.may_show_strays();
   if (!is_good || !is_known || mine_[source].lost_bytes || mine_[source].gone || file.model.size() == 0)
     co_return is_good;
 

@@ -40,12 +40,10 @@ Task<bool> FileWorker::create(const FileModel* model, std::vector<Layout> layout
   request.uid = request.gid = options_.uid;
   client::OpenFlags flags;
   flags.write = true;
-  const std::uint64_t losses = journal_.meta_losses;
   Result<client::Opened> opened = co_await filesystem_.create(std::move(request), flags);
   if (!opened.ok()) co_return failed(mine_.back(), "creation", opened.error());
-  file->made = loop_.now();
+  file->settled_at = loop_.now();
   file->see_layout(opened->attributes.layout);
-  file->may_be_gone = file->in_doubt = losses != journal_.meta_losses;
   mine_.back().made_as = opened->attributes.inode;
   mine_.back().made_in = opened->attributes.layout;
   if (model == nullptr) file->inode = opened->attributes.inode;
@@ -96,8 +94,7 @@ Task<bool> FileWorker::read(Mine& mine) {
   const Ranges ranges = ranges_of(mine.file->layouts, {{offset, size}});
   if (journal_.excuse_away_copy(bytes.code(), ranges, doing_since_)) co_return true;
   if (!bytes.ok()) co_return failed(mine, "read", bytes.error());
-  FileModel::Seen seen = may_have_given_up(mine) ? settled : model.seen_by_writer();
-  if (mine.file->growth_in_doubt) seen.size = std::min(seen.size, model.seen_by_others().size);
+  const FileModel::Seen seen = may_have_given_up(mine) ? settled : model.seen_by_writer();
   const auto wrong = journal_.check_read(*mine.file, {offset, size}, text_of(*bytes), seen);
   if (wrong)
     journal_.fail(fmt::format("{}: its own read of {} {}+{} got {}", name_, mine.file->name, offset, size, *wrong));
@@ -117,7 +114,6 @@ Task<bool> FileWorker::find_holes(Mine& mine) {
 Task<bool> FileWorker::sync(Mine& mine) {
   begin("syncing " + mine.file->name);
   const FileModel::Mark mark = mine.file->model.mark();
-  const std::uint64_t losses = journal_.meta_losses;
   const std::set<Slot> reset_before = mine.file->reset;
   const bool data_only = random_.one_in(2);
   Result<void> synced = co_await filesystem_.fsync(mine.handle, data_only);
@@ -127,24 +123,13 @@ Task<bool> FileWorker::sync(Mine& mine) {
   mine.may_report_again = false;
   const Time last_fsync = std::exchange(mine.fsync_at, loop_.now());
   if (synced.ok()) journal_.see_fsync(mine.file->inode, last_fsync, *filesystem_.lists());
-  const bool mode_may_be_lost = mine.mode_set && *mine.mode_set != journal_.meta_losses;
-  const bool metadata_may_be_lost = mode_may_be_lost || mine.file->loss_untold;
   const bool bytes_may_be_lost = synced.code() == ErrorCode::Io && journal_.has_lost_all_copies(*mine.file);
   if ((synced.ok() || bytes_may_be_lost) && mine.file->all_reset_at < doing_since_) mine.file->all_reset_at.reset();
-  // specification/faults.md: "The next fsync returns EIO for the lost writes", and "if changes of a folder or file are
-  // lost, its next fsync returns EIO". One error may stand for both losses, or leave one of them to the next.
+  // specification/faults.md: "The next fsync returns EIO for the lost writes".
   if (journal_.excuse(bytes_may_be_lost, "fsync says EIO after all holders of a block lost power")) {
     mine.file->model.report_loss();
     if (journal_.was_good_copy_away(mine.unsettled_ranges(), mine.settled_at))
       co_return failed(mine, "fsync", synced.error());
-    co_return true;
-  }
-  if (journal_.excuse(synced.code() == ErrorCode::Io && metadata_may_be_lost,
-                      "fsync says EIO after the metaserver lost power")) {
-    if (journal_.was_good_copy_away(mine.unsettled_ranges(), mine.settled_at))
-      co_return failed(mine, "fsync", synced.error());
-    mine.mode_set.reset();
-    mine.file->loss_untold = false;
     co_return true;
   }
   if (journal_.excuse_lost_index(synced.code(), ranges_of(mine.file->layouts), last_fsync) &&
@@ -152,22 +137,17 @@ Task<bool> FileWorker::sync(Mine& mine) {
     co_return true;
   if (!synced.ok()) co_return failed(mine, "fsync", synced.error(), is_repeated);
   for (const Slot slot : reset_before) mine.file->reset.erase(slot);
-  if (!data_only) mine.mode_set.reset();
-  mine.file->loss_untold = false;
-  mine.file->grown = Time{-1};
   mine.file->model.make_durable(mark);
-  settled(mine, mark, losses);
-  if (losses == journal_.meta_losses) mine.file->made = Time{-1};
+  settled(mine, mark);
   ++journal_.syncs;
   co_return true;
 }
 
 /// As a database does: each write is followed by an fsync, so the client soon has them made durable at once.
 Task<bool> FileWorker::write_synced(Mine& mine) {
-  const auto goes_on = [&mine] { return !mine.lost_bytes && !mine.gone && !mine.file->in_doubt; };
-  for (std::uint64_t left = random_.between(1, 8); left > 0 && goes_on(); --left) {
+  for (std::uint64_t left = random_.between(1, 8); left > 0 && mine.is_known(); --left) {
     const bool written = co_await write(mine, random_.one_in(2));
-    if (!written || !goes_on()) co_return written;
+    if (!written || !mine.is_known()) co_return written;
     const bool synced = co_await sync(mine);
     if (!synced) co_return false;
   }
@@ -177,43 +157,32 @@ Task<bool> FileWorker::write_synced(Mine& mine) {
 Task<bool> FileWorker::flush(Mine& mine) {
   begin("flushing " + mine.file->name);
   const FileModel::Mark mark = mine.file->model.mark();
-  const std::uint64_t losses = journal_.meta_losses;
   Result<void> flushed = co_await filesystem_.flush(mine.handle);
   if (!flushed.ok()) mine.close_errors.insert(flushed.code());
   if (!flushed.ok()) co_return failed(mine, "flush", flushed.error());
-  settled(mine, mark, losses);
+  settled(mine, mark);
   co_return true;
 }
 
-/// An answer that left before a power cut of the metaserver says nothing of the size any more.
-void FileWorker::settled(Mine& mine, FileModel::Mark mark, std::uint64_t losses_before) {
-  Journal::File& file = *mine.file;
-  file.model.settle_bytes(mark);
-  mine.settled_at = loop_.now();
+void FileWorker::settled(Mine& mine, FileModel::Mark mark) {
+  mine.file->model.settle(mark);
+  mine.settled_at = mine.file->settled_at = loop_.now();
   mine.unsettled.clear();
-  if (losses_before != journal_.meta_losses || file.growth_in_doubt) return;
-  file.model.settle(mark);
-  file.told.emplace_back(loop_.now(), mark);
-  file.size_in_doubt = false;
 }
 
 Task<bool> FileWorker::truncate(Mine& mine) {
   const std::uint64_t size = mine.file->is_cloned && random_.one_in(5) ? 0 : random_.below(options_.file_size_max);
-  return truncate_to(mine, size, size > mine.file->model.size());
+  return truncate_to(mine, size);
 }
 
-Task<bool> FileWorker::truncate_to(Mine& mine, std::uint64_t size, bool grows) {
+Task<bool> FileWorker::truncate_to(Mine& mine, std::uint64_t size) {
   protocol::SetAttributesRequest request;
   request.inode = mine.file->inode;
   request.size = size;
   begin(fmt::format("cutting {} to {}", mine.file->name, size));
   Journal::File& file = *mine.file;
-  if (grows) file.grown = Time::max();
-  // That cuts nothing, and only sets the mtime. A power cut can take it, as it can a mode.
-  if (size == file.model.size() && !mine.mode_set) mine.mode_set = journal_.meta_losses;
   file.model.truncate(size);
   const FileModel::Mark mark = file.model.mark();
-  const std::uint64_t losses = journal_.meta_losses;
   file.changing = true;
   Result<protocol::Attributes> attributes = co_await filesystem_.set_attributes(std::move(request));
   if (!attributes.ok()) co_return failed(mine, "truncate", attributes.error());
@@ -221,11 +190,8 @@ Task<bool> FileWorker::truncate_to(Mine& mine, std::uint64_t size, bool grows) {
   file.see_layout(attributes->layout);
   if (attributes->size != size)
     journal_.fail(fmt::format("{}: {} cut to {} has {} bytes", name_, file.name, size, attributes->size));
-  if (grows) file.grown = loop_.now();
-  if (losses == journal_.meta_losses) {
-    file.model.settle_size(mark);
-    file.told.emplace_back(loop_.now(), mark);
-  }
+  file.model.settle_size(mark);
+  file.settled_at = loop_.now();
   ++journal_.cuts;
   co_return true;
 }
@@ -235,7 +201,7 @@ Task<bool> FileWorker::punch(Mine& mine) {
   Journal::File& file = *mine.file;
   const std::uint64_t offset = random_.below(options_.file_size_max);
   const std::uint64_t size = random_.between(1, options_.file_size_max / 3);
-  if (offset + size >= file.model.size() || file.size_in_doubt) co_return true;
+  if (offset + size >= file.model.size()) co_return true;
   begin(fmt::format("punching {} {}+{}", file.name, offset, size));
   file.model.write(offset, std::string(size, '\0'));
   mine.unsettled.push_back({offset, size});
@@ -254,8 +220,6 @@ Task<bool> FileWorker::change_mode(Mine& mine) {
   const auto mode = static_cast<std::uint32_t>(random_.below(01000));
   request.mode = mode;
   begin("changing the mode of " + mine.file->name);
-  // An earlier change that was lost is still to be reported.
-  if (!mine.mode_set) mine.mode_set = journal_.meta_losses;
   const Result<protocol::Attributes> attributes = co_await filesystem_.set_attributes(std::move(request));
   if (!attributes.ok()) co_return failed(mine, "chmod", attributes.error());
   if ((attributes->mode & protocol::kStatBits) != (S_IFREG | mode))
@@ -273,17 +237,11 @@ Task<bool> FileWorker::reopen(Mine& mine) {
 Task<bool> FileWorker::find_and_open(Mine& mine) {
   Journal::File& file = *mine.file;
   begin("opening " + file.name);
-  Result<protocol::Attributes> found = co_await filesystem_.lookup(kRootInode, file.name);
-  while (file.in_doubt) {
-    const bool clear = co_await resolve(mine);
-    if (!clear || mine.gone) co_return clear;
-    found = co_await filesystem_.lookup(kRootInode, file.name);
-  }
+  const Result<protocol::Attributes> found = co_await filesystem_.lookup(kRootInode, file.name);
   if (!found.ok()) co_return failed(mine, "lookup", found.error());
-  if (file.size_in_doubt || file.model.may_show_strays()) {
+  if (file.model.may_show_strays()) {
     // specification/faults.md: a dead writer's bytes beyond the end "can show again [...] after a restore".
-    journal_.excuse(found->size != file.model.size(),
-                    "a size went with the metaserver's power, or came with a restore");
+    journal_.excuse(found->size != file.model.size(), "a size came with a restore");
     if (const auto wrong = mine.file->model.adopt_size(found->size))
       journal_.fail(fmt::format("{}: {} has {}", name_, mine.file->name, *wrong));
   } else if (found->size != mine.file->model.size())
@@ -317,16 +275,10 @@ Task<bool> FileWorker::rename(Mine& mine) {
   Journal::File& file = *mine.file;
   begin("renaming " + mine.file->name + " to " + new_name);
   file.new_name = new_name;
-  const std::uint64_t losses = journal_.meta_losses;
   Result<void> renamed = co_await filesystem_.rename(std::move(request));
   file.new_name.clear();
-  const bool may_be_lost = losses != journal_.meta_losses;
-  // specification/faults.md: "Metadata operations of the last 50 ms may be lost".
-  if (journal_.excuse(renamed.code() == ErrorCode::NotFound && may_be_lost, "ENOENT after the metaserver lost power"))
-    co_return true;
   if (!renamed.ok()) co_return failed(mine, "rename", renamed.error());
-  if (may_be_lost) file.other_names.push_back(file.name);
-  file.old_names.emplace_back(loop_.now(), std::exchange(file.name, new_name));
+  file.old_names.push_back(std::exchange(file.name, new_name));
   co_return true;
 }
 
@@ -339,14 +291,9 @@ Task<bool> FileWorker::unlink(Mine& mine) {
   protocol::RemoveRequest request;
   request.parent = kRootInode;
   request.name = mine.file->name;
-  const std::uint64_t losses = journal_.meta_losses;
   Result<void> removed = co_await filesystem_.remove(std::move(request));
-  if (losses != journal_.meta_losses) mine.file->in_doubt = true;
-  const bool is_lost = removed.code() == ErrorCode::NotFound && mine.file->in_doubt;
-  if (journal_.excuse(is_lost, "ENOENT after the metaserver lost power")) co_return true;
   if (!removed.ok()) co_return failed(mine, "unlink", removed.error());
   mine.removed = true;
-  mine.file->removed = loop_.now();
   ++journal_.unlinks;
   co_return true;
 }

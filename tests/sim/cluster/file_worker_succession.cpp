@@ -52,10 +52,9 @@ Task<bool> FileWorker::kill_worker_in_call(KeptMount& kept, Mine& mine) {
 Task<bool> FileWorker::kill_worker_in_change(KeptMount& kept, Mine& mine) {
   const bool is_write = random_.one_in(3);
   const std::uint64_t place = random_.below(options_.file_size_max);
-  const bool grows = place > mine.file->model.size();
   const auto byte = static_cast<char>(random_.between(1, 255));
   const std::string bytes(random_.between(1, options_.file_size_max / 3), byte);
-  const auto call = [&] { return is_write ? write_at(mine, place, bytes) : truncate_to(mine, place, grows); };
+  const auto call = [&] { return is_write ? write_at(mine, place, bytes) : truncate_to(mine, place); };
   const client::HandleId handle = mine.handle;
   const std::optional<bool> answer = co_await break_off(call());
   if (!answer.value_or(true)) co_return false;
@@ -112,7 +111,7 @@ Task<bool> FileWorker::open_after_loss(Mine& mine) {
   Journal::File& file = *mine.file;
   begin("opening " + file.name + " after a loss");
   file.was_cut_off = true;
-  if (journal_.has_lost_all_copies(file)) file.model.lose_told_size(0);
+  if (journal_.has_lost_all_copies(file)) file.model.lose_owed_size();
   may_have_given_up(mine) ? file.model.give_up() : file.model.lose_writer();
   mine.lost_bytes = true;
   mine.fsync_at = Time::max();

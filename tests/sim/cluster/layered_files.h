@@ -152,13 +152,16 @@ struct LayeredFiles : SmallFiles {
     REQUIRE(cluster.meta().disk().make_directory("checkpoints/" + name).ok());
     return name;
   }
-  /// `filesystem` is another mount afterwards.
-  void restore(const std::string& checkpoint) {
-    run(world, filesystem->unmount(world.now() + 5s));
+  void restore_under_mounts(const std::string& checkpoint) {
     ask("checkpoint.restore", {rpc::Value(checkpoint)});
     REQUIRE(world.run_until([&] { return !cluster.meta_host()->ended().empty(); }, 60s));
     cluster.start(cluster.meta());
     REQUIRE(world.run_until([&] { return cluster.meta_host()->serving(); }, 200s));
+  }
+  /// `filesystem` is another mount afterwards.
+  void restore(const std::string& checkpoint) {
+    run(world, filesystem->unmount(world.now() + 5s));
+    restore_under_mounts(checkpoint);
     filesystem = mount(cluster.new_client());
   }
   rpc::Value ask(const std::string& method, std::vector<rpc::Value> parameters) {

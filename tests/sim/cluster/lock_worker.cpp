@@ -83,7 +83,6 @@ Task<void> LockProgram::make() {
   const Result<client::Opened> made = co_await filesystem_->create(std::move(request), flags);
   if (!made.ok()) co_return journal_.fail("the locked file cannot be made: " + made.error().message);
   (void)co_await write(made->handle, 0);
-  (void)co_await filesystem_->sync_directory(kRootInode);
   filesystem_->release(made->handle);
   journal_.locked.inode = made->attributes.inode;
 }

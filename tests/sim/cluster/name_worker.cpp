@@ -17,8 +17,8 @@ constexpr auto kPauseMax = 60ms;
 
 std::set<InodeNumber> NameLedger::nodes() const {
   std::set<InodeNumber> nodes;
-  if (history)
-    for (const auto& [inode, node] : history->newest().nodes()) nodes.insert(inode);
+  if (tree)
+    for (const auto& [inode, node] : tree->nodes()) nodes.insert(inode);
   return nodes;
 }
 
@@ -35,14 +35,10 @@ Task<void> NameWorker::run() {
   begin("waiting for the fence of " + ledger_.dead_client);
   while (!ledger_.dead_client.empty() && !journal_.is_recovered(ledger_.dead_client, ledger_.died))
     co_await sleep_for(loop_, 200ms);
-  bool good = co_await make_root();
-  std::optional<NameHistory::UnderWay> unknown;
-  if (ledger_.under_way) unknown = NameHistory::UnderWay{*ledger_.under_way, std::nullopt, 0};
-  if (good) good = co_await look_until_quiet(std::move(unknown));
-  ledger_.under_way.reset();
+  co_await make_root();
+  bool good = co_await look();
   for (; good && ledger_.operations_left > 0 && journal_.failure.empty(); --ledger_.operations_left) {
     good = co_await step();
-    // Several within the time that un-synced changes have, now and then a longer pause.
     const auto pause_max = random_.one_in(8) ? kPauseMax * 20 : kPauseMax;
     co_await sleep_for(loop_, Duration(random_.below(static_cast<std::uint64_t>(Duration(pause_max).count()) + 1)));
   }
@@ -50,131 +46,64 @@ Task<void> NameWorker::run() {
   begin("done");
 }
 
-/// Until it is there for good.
-Task<bool> NameWorker::make_root() {
+/// A worker that has died may have made it already.
+Task<void> NameWorker::make_root() {
   begin("making its directory");
-  while (!ledger_.history) {
+  while (!ledger_.tree) {
     protocol::MakeRequest request;
     request.parent = kRootInode;
     request.name = kRootName;
     request.mode = 0040755;
     (void)co_await filesystem_.make(std::move(request));
-    const Result<void> synced = co_await filesystem_.sync_directory(kRootInode);
     const Result<protocol::Attributes> found = co_await filesystem_.lookup(kRootInode, kRootName);
-    if (synced.ok() && found.ok()) ledger_.history.emplace(found->inode);
+    if (found.ok()) ledger_.tree.emplace(found->inode);
   }
-  co_return true;
 }
 
 Task<bool> NameWorker::step() {
-  if (ledger_.history->has_lost_power()) {
-    bool good = true;
-    // It must not say that changes are durable which are gone.
-    if (random_.one_in(2)) good = co_await sync();
-    if (good) good = co_await look();
-    if (!good) co_return false;
-  }
-  switch (random_.below(12)) {
-    case 0:
-      co_return co_await sync();
-    case 1:
-      co_return co_await look();
-    default:
-      break;
-  }
+  if (random_.one_in(11)) co_return co_await look();
   NameChange drawn = draw_change();
   co_return co_await change(std::move(drawn));
 }
 
 Task<bool> NameWorker::change(NameChange change) {
   begin(sim::describe(change));
-  NameHistory& history = *ledger_.history;
-  const ErrorCode expected = history.expect(change);
-  const std::uint64_t losses = history.losses();
   ledger_.under_way = change;
   const Made made = co_await ask(change);
+  ledger_.under_way.reset();
   ++ledger_.changes;
   if (made.inode != 0 && !ledger_.numbers.insert(made.inode).second) {
     journal_.fail(fmt::format("{} got the inode number {:x} a second time", doing_, made.inode));
     co_return false;
   }
-  if (history.losses() != losses) {
-    NameHistory::UnderWay answered{std::move(change), made.code, made.inode};
-    // With -o dirsync: it was lost before it could be synced.
-    if (journal_.excuse(made.code == ErrorCode::Io, "fsync says EIO after the metaserver lost power"))
-      answered.answer.reset();
-    // Killed before it has seen what became of it, the next client has to know of the change.
-    const bool good = co_await look_until_quiet(std::move(answered));
-    ledger_.under_way.reset();
-    co_return good;
-  }
-  ledger_.under_way.reset();
+  const ErrorCode expected = ledger_.tree->apply(change, made.inode);
   if (made.code != expected) {
     journal_.fail(
         fmt::format("{} answered {} ({}), not {}", doing_, to_string(made.code), made.message, to_string(expected)));
     co_return false;
   }
-  history.changed(change, made.inode, loop_.now());
-  if (made.code == ErrorCode::Ok) journal_.name_trees.push_back(history.newest().paths());
-  if (ledger_.dirsync) history.make_durable();
+  if (made.code == ErrorCode::Ok) journal_.name_trees.push_back(ledger_.tree->paths());
   co_return true;
 }
 
-Task<bool> NameWorker::sync() {
-  begin("syncing");
-  NameHistory& history = *ledger_.history;
-  const std::uint64_t losses = history.losses();
-  Result<void> synced;
-  // That of one directory says nothing of what was lost in another.
-  const bool is_of_all = history.has_lost_power() || random_.one_in(2);
-  if (is_of_all)
-    synced = co_await filesystem_.sync_all();
-  else
-    synced = co_await filesystem_.sync_directory(history.newest().root());
-  if (history.losses() != losses && synced.ok()) co_return true;
-  std::uint64_t& reported = is_of_all ? losses_reported_ : losses_reported_of_root_;
-  // specification/faults.md: "If changes of a folder or file are lost, its next fsync returns EIO."
-  if (journal_.excuse(synced.code() == ErrorCode::Io && reported < history.losses(),
-                      "fsync says EIO after the metaserver lost power")) {
-    if (!history.has_lost_power()) losses_reported_of_root_ = losses;
-    if (!history.has_lost_power() && is_of_all) losses_reported_ = losses;
-    co_return true;
+/// Compares the tree with what it has to be, and learns what became of a change that a dead worker had under way.
+Task<bool> NameWorker::look() {
+  begin("looking");
+  Result<NameModel> found = co_await read_tree(ledger_.tree->root());
+  if (!found.ok()) {
+    journal_.fail("names: it cannot be read: " + found.error().message);
+    co_return false;
   }
-  if (!synced.ok()) journal_.fail("the sync of a directory failed: " + synced.error().message);
-  history.make_durable();
-  co_return synced.ok();
-}
-
-Task<bool> NameWorker::look() { return look_until_quiet(std::nullopt); }
-
-/// Compares the tree with what it may be. A power cut meanwhile: once more.
-Task<bool> NameWorker::look_until_quiet(std::optional<NameHistory::UnderWay> under_way) {
-  NameHistory& history = *ledger_.history;
-  const std::uint64_t losses_when_answered = history.losses();
-  for (;;) {
-    begin("looking");
-    const std::uint64_t losses = history.losses();
-    // Until the mount hears of the restart, its cache may show what was lost.
-    if (history.has_lost_power()) (void)co_await filesystem_.statfs(kRootInode);
-    Result<NameModel> tree = co_await read_tree(history.newest().root());
-    if (history.losses() != losses) continue;
-    // What was answered after one power cut may be lost in the next.
-    if (under_way && losses != losses_when_answered) under_way->answer.reset();
-    std::optional<std::string> wrong;
-    if (tree.ok()) {
-      // specification/faults.md: "Metadata operations of the last 50 ms may be lost". The history knows which these
-      // are.
-      journal_.excuse(history.has_lost_power() && tree->paths() != history.newest().paths(),
-                      "names may be older after the metaserver lost power");
-      wrong = history.found(*tree, under_way, loop_.now());
-      journal_.name_trees.push_back(tree->paths());
-      journal_.are_names_in_doubt = false;
-    } else {
-      wrong = "it cannot be read: " + tree.error().message;
-    }
-    if (wrong) journal_.fail("names: " + *wrong);
-    co_return !wrong;
+  if (!ledger_.tree->may_have_become(*found, ledger_.under_way)) {
+    std::string text = "names: the tree is" + found->describe() + ", and not" + ledger_.tree->describe();
+    if (ledger_.under_way) text += "; under way was " + sim::describe(*ledger_.under_way);
+    journal_.fail(std::move(text));
+    co_return false;
   }
+  ledger_.under_way.reset();
+  journal_.name_trees.push_back(found->paths());
+  ledger_.tree = std::move(*found);
+  co_return true;
 }
 
 Task<Result<NameModel>> NameWorker::read_tree(InodeNumber root) {
@@ -242,7 +171,7 @@ Task<NameWorker::Made> NameWorker::ask_to_make(NameChange change) {
 
 /// The root, if there is nothing else of that kind.
 InodeNumber NameWorker::draw_node(bool directory) {
-  const NameModel& names = ledger_.history->newest();
+  const NameModel& names = *ledger_.tree;
   std::vector<InodeNumber> nodes;
   for (const auto& [inode, node] : names.nodes())
     if (node.directory == directory) nodes.push_back(inode);
@@ -260,14 +189,14 @@ NameChange NameWorker::draw_change() {
   change.parent = draw_node(true);
   change.new_parent = draw_node(true);
   const auto draw_name = [this](InodeNumber parent) {
-    const auto& children = ledger_.history->newest().nodes().at(parent).children;
+    const auto& children = ledger_.tree->nodes().at(parent).children;
     if (children.empty() || random_.one_in(2)) return fmt::format("n{}", random_.below(6));
     return std::next(children.begin(), static_cast<std::ptrdiff_t>(random_.below(children.size())))->first;
   };
   change.name = draw_name(change.parent);
   change.new_name = draw_name(change.new_parent);
   change.source = draw_node(false);
-  if (change.kind == Kind::Link && change.source == ledger_.history->newest().root()) change.kind = Kind::MakeFile;
+  if (change.kind == Kind::Link && change.source == ledger_.tree->root()) change.kind = Kind::MakeFile;
   return change;
 }
 

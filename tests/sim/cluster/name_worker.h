@@ -1,5 +1,5 @@
 // A user who makes, links, renames and removes files and directories below a directory of its own, and knows what each
-// change has to answer and what the tree may look like after a power cut of the metaserver.
+// change has to answer and what the tree has to look like. No fault may undo a change that was answered.
 #pragma once
 
 #include <cstdint>
@@ -10,18 +10,17 @@
 #include "client/filesystem.h"
 #include "env/env.h"
 #include "tests/sim/models/journal.h"
-#include "tests/sim/models/name_history.h"
+#include "tests/sim/models/name_model.h"
 #include "tests/sim/world/random.h"
 
 namespace mendfs::sim {
 
 /// What is known of the names, whichever worker works on them.
 struct NameLedger {
-  std::optional<NameHistory> history;  // none: the directory is not made yet
+  std::optional<NameModel> tree;  // none: the directory is not made yet
   std::optional<NameChange> under_way;
   std::set<InodeNumber> numbers;  // ever given
   std::uint32_t operations_left = 150;
-  bool dirsync = false;
   /// Of the worker before, if it died.
   std::string dead_client;
   Time died{};
@@ -41,12 +40,10 @@ class NameWorker {
   const std::string& doing() const { return doing_; }
 
  private:
-  Task<bool> make_root();
+  Task<void> make_root();
   Task<bool> step();
   Task<bool> change(NameChange change);
-  Task<bool> sync();
   Task<bool> look();
-  Task<bool> look_until_quiet(std::optional<NameHistory::UnderWay> under_way);
   Task<Result<NameModel>> read_tree(InodeNumber root);
   struct Made {
     ErrorCode code;
@@ -65,9 +62,6 @@ class NameWorker {
   Journal& journal_;
   NameLedger& ledger_;
   SimRandom random_;
-  // Of the history's: told by a sync of all directories, and by one of the root, which says nothing of the others.
-  std::uint64_t losses_reported_ = 0;
-  std::uint64_t losses_reported_of_root_ = 0;
   std::string doing_ = "nothing yet";
 };
 

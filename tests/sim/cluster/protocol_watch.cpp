@@ -219,12 +219,10 @@ void ProtocolWatch::see_message(const Message& message) {
 /// A mount follows a migration without telling its user.
 template <class Request>
 void ProtocolWatch::see_file(ProcessId from, std::string_view body) {
-  if (journal_.settings.empty() && !on_write) return;
+  if (journal_.settings.empty()) return;
   const Result<Request> request = unpack<Request>(body);
   if (!request.ok()) return;
   const protocol::FileRef& file = request->file;
-  if (on_write && !std::is_same_v<Request, protocol::ReadRequest>) on_write(from, file.inode);
-  if (journal_.settings.empty()) return;
   if (file.owner != 0) journal_.see_layout(file.owner, file.layout);
   // A migration writes to an inode of its own, whose number the file then takes for its data.
   if (file.owner != 0 && file.owner != file.inode && journal_.migrated.contains(file.inode))

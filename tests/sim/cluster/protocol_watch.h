@@ -28,8 +28,6 @@ class ProtocolWatch {
   /// See Invariants.
   void forget_fences(std::uint64_t kept) { invariants_.forget_fences(kept); }
   std::optional<Range> range_that_lacks_write() const { return invariants_.range_that_lacks_write(); }
-  /// It is told the data number of each write.
-  std::function<void(ProcessId from, InodeNumber number)> on_write;
 
  private:
   struct Message {

@@ -92,8 +92,6 @@ Task<bool> SharedProgram::make() {
     if (!failed(&first, "first write", synced.error())) co_return false;
     co_await sleep_for(env_.loop, 1s);
   }
-  const Result<void> named = co_await filesystem_->sync_directory(kRootInode);
-  if (!named.ok()) co_return failed(&first, "fsync of its directory", named.error());
   filesystem_->release(opened->handle);
   journal_.shared.model.emplace(content, kBlockSizeDefault);
   journal_.shared.inode = opened->attributes.inode;

@@ -23,7 +23,6 @@ void Users::start(WorkerOptions options, bool with_names) {
   start_reader();
   if (!with_names) return;
   names_machine_ = &cluster_.new_client();
-  ledger_.dirsync = names_machine_->random().one_in(4);
   start_names();
 }
 
@@ -111,7 +110,6 @@ void Users::start_reader() {
 void Users::start_names() {
   client::Options mount = cluster_.mount_options(*names_machine_);
   mount.client_name += fmt::format(".{}", names_lives_++);
-  mount.dirsync = ledger_.dirsync;
   names_machine_->start([&](Env& env) {
     auto program = std::make_shared<NameProgram>(env, std::move(mount), journal_, ledger_);
     names_ = program;
@@ -126,13 +124,6 @@ void Users::kill_names() {
     program->die();
   }
   names_machine_->kill();
-}
-
-void Users::lose_meta_power(Time synced_at) {
-  ++journal_.meta_losses;
-  journal_.are_names_in_doubt = true;
-  for (const auto& file : journal_.files) file->lose_meta_power(synced_at);
-  if (ledger_.history) ledger_.history->lose_power(synced_at);
 }
 
 /// Requires: its machine dies next.
@@ -173,8 +164,7 @@ void Users::kill(Writer& writer) {
   writer.machine->kill();
 }
 
-void Users::lose_all_power(Time synced_at) {
-  lose_meta_power(synced_at);
+void Users::lose_all_power() {
   for (Writer& writer : writers_) {
     if (!writer.machine->alive()) continue;
     end(writer, false);

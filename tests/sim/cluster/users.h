@@ -33,10 +33,8 @@ class Users {
   SimProcess& machine(std::size_t which);
   /// kill -9 of a mount; what it had in hand is in doubt.
   void kill(std::size_t which);
-  /// Before the metaserver's machine does: its changes are synced up to then.
-  void lose_meta_power(Time synced_at);
   /// Every machine loses power at once, these too: the servers are the caller's.
-  void lose_all_power(Time synced_at);
+  void lose_all_power();
   std::size_t writer_count() const { return writers_.size(); }
   /// Starts new mounts in the place of dead ones.
   void restart_dead();

@@ -251,7 +251,7 @@ TEST_CASE_METHOD(Sites, "a run does not write on in a file that its owner has go
 }
 
 TEST_CASE_METHOD(Sites, "a power cut of the target's metaserver at any step needs no --force", "[cases]") {
-  const Duration cut_after = GENERATE(range(0, 80)) * 1ms;
+  const Duration cut_after = GENERATE(range(0, 80)) * 1250us;
   const Duration outage = GENERATE(0s, 90s);
   CAPTURE(cut_after.count(), outage.count());
   file("/lab/a", "a");

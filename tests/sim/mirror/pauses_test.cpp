@@ -141,7 +141,6 @@ TEST_CASE_METHOD(Pauses, "a power cut while a new file gets its capability needs
   for_each_pause({}, kNothing, [&] { add_file_with_capability(); }, cut);
 }
 
-// The mount tells a new leader again of a close that it does not know to be durable.
 TEST_CASE_METHOD(Pauses, "a mirror does not take its own close for a write under a new leader", "[pauses]") {
   may_fail_ = true;
   for_each_pause({}, kNothing, [&] { add_file_with_capability(); }, [&] { cluster.start(cluster.meta()); });

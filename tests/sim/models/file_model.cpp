@@ -46,8 +46,6 @@ void FileModel::settle(Mark mark) {
   settle_size(mark);
 }
 
-void FileModel::lose_told_size(Mark known) { size_settled_ = std::max(durable_, std::min(size_settled_, known)); }
-
 void FileModel::change_writer() {
   report_loss();
   others_until_ = last_;

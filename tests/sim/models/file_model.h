@@ -69,8 +69,8 @@ class FileModel {
   void lose_power(const Hits& hits = {});
   /// An fsync has said that bytes are lost: which of them is not known, and for good, whatever is synced later.
   void report_loss();
-  /// The metaserver's machine lost power: of the sizes that were told, it knows those up to `known`, and durable ones.
-  void lose_told_size(Mark known);
+  /// A dead writer may have owed its size, and the bytes that would tell it are gone. Only durable sizes are certain.
+  void lose_owed_size() { size_settled_ = durable_; }
   /// The writer has died: no fsync tells any more whether its changes were lost.
   void change_writer();
   /// The same, and changes that are not settled have happened or never will.

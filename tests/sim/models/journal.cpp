@@ -56,23 +56,6 @@ bool Journal::may_migrate(const Layout& layout) const {
   return settings.size() > settings.count({layout.copy_count, layout.block_size, layout.stripe_size()});
 }
 
-void Journal::File::lose_meta_power(Time synced_at) {
-  FileModel::Mark known = 0;
-  for (const auto& [time, mark] : told)
-    if (time <= synced_at) known = std::max(known, mark);
-  model.lose_told_size(known);
-  size_in_doubt = true;
-  if (std::exchange(grown, Time{-1}) > synced_at) {
-    growth_in_doubt = loss_untold = true;
-    size_untold = false;
-  }
-  for (const auto& [renamed, old_name] : old_names)
-    if (renamed > synced_at) other_names.push_back(old_name);
-  may_be_gone = may_be_gone || made > synced_at;
-  may_be_back = may_be_back || removed > synced_at;
-  in_doubt = true;
-}
-
 void Journal::reset(Slot slot) {
   for (const auto& file : files)
     if (!file->model.is_all_durable()) file->reset.insert(slot);
@@ -167,8 +150,7 @@ bool Journal::was_good_copy_away(const Ranges& ranges, Time since) const {
 std::optional<std::string> Journal::check_read(const File& file, Extent asked, std::string_view bytes,
                                                FileModel::Seen seen) {
   std::optional<std::string> wrong = file.model.check(asked.offset, asked.size, bytes, seen);
-  const Time settled_at = file.told.empty() ? file.made : file.told.back().first;
-  if (!wrong || !was_holder_full(ranges_of(file.layouts, {asked}), settled_at)) return wrong;
+  if (!wrong || !was_holder_full(ranges_of(file.layouts, {asked}), file.settled_at)) return wrong;
   // Decision 12: the mount "drops everything after it from its queue", also in the middle of a block. And "the
   // metaserver does not cut below the size that it knows", which a restore may have raised.
   FileModel refused = file.model;

@@ -42,24 +42,10 @@ struct Journal {
     FileModel model{kBlockSizeDefault};
     /// A rename to this name was begun and not answered.
     std::string new_name;
-    /// The names it had, and the sizes it was reported to have, with the times at which the changes were answered: what
-    /// a power cut of the metaserver may take.
-    std::vector<std::pair<Time, std::string>> old_names;
-    Time made{-1};
-    Time removed{-1};
-    std::vector<std::pair<Time, FileModel::Mark>> told;
-    /// A truncate that made it longer was answered then; -1: none, or it is durable. No mount tells that size again.
-    Time grown{-1};
-    /// After such a power cut, until somebody has looked: it may have one of these names instead; it may be gone, or
-    /// have its name back.
-    std::vector<std::string> other_names;
-    bool in_doubt = false;
-    bool may_be_gone = false;
-    bool may_be_back = false;  // though removed
-    bool size_in_doubt = false;
-    /// That truncate may be gone: until its writer has looked how long the file is, and until an fsync was answered.
-    bool growth_in_doubt = false;
-    bool loss_untold = false;
+    /// The names that it had before. A snapshot may have any of them.
+    std::vector<std::string> old_names;
+    /// When it was made, or when a close, an fsync or a truncate was last answered.
+    Time settled_at{-1};
     /// Its removal has begun: readers may find it or not; its writer has it open still.
     bool unlinked = false;
     /// A write or cut was begun and not answered.
@@ -80,8 +66,6 @@ struct Journal {
     std::vector<Layout> layouts;
 
     void see_layout(const Layout& layout);
-    /// The metaserver's machine loses power: what was answered later than `synced_at` may be gone.
-    void lose_meta_power(Time synced_at);
   };
   std::vector<std::unique_ptr<File>> files;
 
@@ -125,8 +109,6 @@ struct Journal {
   Locked locked;
   /// The paths below "/names" after each change, and each time that they were looked at. Empty: it is not made yet.
   std::vector<std::set<std::string>> name_trees;
-  /// The metaserver has lost power, and nobody has looked at these paths since.
-  bool are_names_in_doubt = false;
   std::string failure;  // empty: none
   std::function<Time()> now = [] { return Time(); };
   /// Which servers hold a block together now.
@@ -139,8 +121,6 @@ struct Journal {
   std::set<InodeNumber> migrated;
   /// The last moment at which a fault was still felt.
   Time troubled_until{-1};
-  /// Power cuts of the metaserver.
-  std::uint64_t meta_losses = 0;
 
   /// Whether the metaserver has ended all sessions of a client that died then, and found the sizes it left untold.
   std::function<bool(const std::string& client, Time died)> is_recovered;

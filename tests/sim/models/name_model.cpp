@@ -134,4 +134,15 @@ std::set<std::string> NameModel::paths() const {
   return all;
 }
 
+bool NameModel::may_have_become(const NameModel& found, const std::optional<NameChange>& under_way) const {
+  if (*this == found) return true;
+  if (!under_way) return false;
+  const auto parent = found.nodes_.find(under_way->parent);
+  if (parent == found.nodes_.end()) return false;
+  const auto made = parent->second.children.find(under_way->name);
+  NameModel changed = *this;
+  (void)changed.apply(*under_way, made == parent->second.children.end() ? 0 : made->second);
+  return changed == found;
+}
+
 }  // namespace mendfs::sim

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 
@@ -37,6 +38,8 @@ class NameModel {
   /// `made`: the number that a Make... gave. The state is as before unless it answers Ok.
   ErrorCode apply(const NameChange& change, InodeNumber made);
   bool operator==(const NameModel&) const = default;
+  /// Whether `found` is this tree, or this tree after a change whose answer nobody has heard.
+  bool may_have_become(const NameModel& found, const std::optional<NameChange>& under_way) const;
 
   InodeNumber root() const { return root_; }
   const std::map<InodeNumber, Node>& nodes() const { return nodes_; }

@@ -109,7 +109,6 @@ Outcome simulate(std::uint64_t seed, bool is_shown) {
   group.found(founders[random.below(founders.size())]);
   for (Host host = 0; host < kHosts; ++host) group.start(host);
   ListUsers users(group, random.between(1, 5), std::chrono::milliseconds(random.between(5, 400)));
-  group.on_loss = [&](std::uint64_t place) { users.forget_after(place); };
   const auto run = [&](Duration duration, auto is_enough) {
     const Time end = group.now() + duration;
     while (group.watch().failure().empty() && !is_enough() && group.step(end)) continue;

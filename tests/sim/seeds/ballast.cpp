@@ -124,8 +124,7 @@ Task<std::string> Ballast::fill(Loop& loop, client::Filesystem& filesystem, std:
     }
     co_await sleep_for(loop, made.ok() ? Duration(kFillingTakes) / std::int64_t{kFilesInFullCluster} : Duration(1s));
   }
-  const Result<void> synced = co_await filesystem.sync_directory(kRootInode);
-  co_return synced.ok() ? std::string() : synced.error().message;
+  co_return std::string();
 }
 
 Task<std::string> Ballast::make_room(client::Filesystem& filesystem, std::uint32_t copy_count, std::uint64_t percent) {

@@ -25,7 +25,6 @@ inline std::uint64_t excuse_percent(std::string_view reason) {
       {"a read lacks a write that was not synced, or not delivered", 30},
       {"a read lacks a write that died with a worker", 45},
       {"the shared file may lack a write that was not synced", 20},
-      {"names may be older after the metaserver lost power", 10},
       {"fsync says EIO after all holders of a block lost power", 15},
       {"fsync says EIO after the last holder lost its index and left", 0},
       {"the replica sets have used up a spare file", 0},

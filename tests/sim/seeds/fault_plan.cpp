@@ -495,10 +495,7 @@ void FaultPlan::pause(SimProcess& process) {
   // mount.
   if (&process == &cluster_.meta() && journal_.is_leader_new(world_.now()))
     journal_.new_leader_at = world_.now() + length;
-  world_.after(length, [this, &process] {
-    process.loop().set_paused(false);
-    if (&process == &cluster_.meta()) meta_runs_since_ = world_.now();
-  });
+  world_.after(length, [&process] { process.loop().set_paused(false); });
 }
 
 /// From a second to a year, ahead or behind, until it is set again.
@@ -561,27 +558,10 @@ void FaultPlan::scrub() {
   operator_.scrub(random_.one_in(2) ? victim_ : static_cast<Slot>(random_.below(cluster_.slot_count())));
 }
 
-/// What it took in before a kill or a stop it can sync only when it runs again.
-bool FaultPlan::meta_is_in_time() {
-  constexpr auto kRunsAtLeast = 200ms;
-  if (cluster_.member_count() > 1) return true;
-  const Cluster::MetaHost* host = cluster_.meta_host();
-  if (host == nullptr || !host->serving() || cluster_.meta().loop().paused()) return false;
-  if (slow_.contains(&cluster_.meta())) return false;
-  return meta_runs_since_ + kRunsAtLeast <= world_.now();
-}
-
-/// What was acknowledged after this may be lost in a power cut now.
-Time FaultPlan::metadata_kept_until() const {
-  return cluster_.member_count() > 1 ? world_.now() : world_.now() - timing::kMetaLogSyncMax;
-}
-
 void FaultPlan::cut_meta_power() {
-  if (!meta_is_in_time()) return;
   SimProcess& process = any_meta();
   count(Ingredient::PowerCutMeta);
   log_.debug("power cut {}", process.name());
-  if (cluster_.member_count() == 1) users_.lose_meta_power(metadata_kept_until());
   process.power_cut();
   restart_later(process);
 }
@@ -589,13 +569,12 @@ void FaultPlan::cut_meta_power() {
 void FaultPlan::cut_all_power() {
   // The good copy of a damaged block may be one that is not synced yet.
   if (enabled(Ingredient::FlipBits)) return;
-  if (!meta_is_in_time()) return;
   count(Ingredient::PowerCutAll);
   log_.debug("power cut all");
   std::vector<Slot> all;
   for (Slot slot = 0; slot < cluster_.slot_count(); ++slot) all.push_back(slot);
   reset(all);
-  users_.lose_all_power(metadata_kept_until());
+  users_.lose_all_power();
   for (std::size_t member = 0; member < cluster_.member_count(); ++member) {
     cluster_.meta(member).power_cut();
     restart_later(cluster_.meta(member));

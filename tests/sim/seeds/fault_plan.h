@@ -7,8 +7,8 @@
 // Power cuts hit dataservers one at a time, or the whole cluster with its clients; when all holders of some block have
 // been hit before the first was whole again, the oracle is told that un-synced bytes may be gone. A host is killed,
 // unplugged or loses power with all its dataservers. It is wiped, or lost for good, only while all is whole and writes
-// need two copies. The power of a metaserver that is alone is cut only when it runs, so that its promise of syncing
-// soon holds. A group of them promises more: it loses nothing. After stop() everything is up and connected.
+// need two copies. A metaserver may lose power at any moment, alone or in a group, and no change that it has answered
+// may be lost. After stop() everything is up and connected.
 //
 // A loss that the cluster need not survive amid the other faults of its seed strikes later, when all is whole again.
 //
@@ -148,8 +148,6 @@ class FaultPlan {
   void scrub();
   void set_redundancy();
   void reset(const std::vector<Slot>& slots);
-  bool meta_is_in_time();
-  Time metadata_kept_until() const;
   bool is_dispensable(std::size_t host);
   bool may_grow() const;
   std::vector<SimProcess*> processes_on(std::size_t host);
@@ -191,7 +189,6 @@ class FaultPlan {
   SimProcess* full_meta_ = nullptr;
   std::size_t stopping_count_ = 0;  // servers whose disks have failed
   Time slow_disk_told_until_{};     // a disk that is quick again may leave its lists until then
-  Time meta_runs_since_{};          // the last time that it was stopped
   std::uint64_t messages_left_ = 0;
   std::function<void()> waiting_strike_;
 };

@@ -46,7 +46,6 @@ void FaultPlan::slow_disk(Ingredient fault, SimProcess& process, Duration latenc
     // specification/placement.md: the "requests of the last 30 s" count, and the replica leaves 3 s after that at the
     // latest.
     if (is_named) slow_disk_told_until_ = std::max(slow_disk_told_until_, idle_at + 35s);
-    if (&process == &cluster_.meta()) meta_runs_since_ = idle_at + 200ms;
     world_.after(idle_at - world_.now(), [this, &process] { slow_.erase(&process); });
   });
 }

@@ -19,14 +19,12 @@ constexpr auto kRunAwaitedAfterStop = 20s;
 /// It may have to wait for the lock of a killed run, and for that one's files.
 constexpr auto kLastRunTakesMax = 80s;
 
-/// The errors of a server that is away, or that has lost bytes. If the metaserver has lost its last changes, also those
-/// of names that are gone or back.
-bool is_server_failure(ErrorCode code, bool are_names_lost) {
+/// The errors of a server that is away, or that has lost bytes.
+bool is_server_failure(ErrorCode code) {
   using enum ErrorCode;
   // Busy: the lock of a killed run lasts for as long as no metaserver can end its session.
   constexpr std::array kOfServers{Unavailable, OutcomeUnknown, Io, Busy};
-  constexpr std::array kOfNames{StaleHandle, NotFound, Exists, NotEmpty, NotDirectory, IsDirectory};
-  return std::ranges::count(kOfServers, code) > 0 || (are_names_lost && std::ranges::count(kOfNames, code) > 0);
+  return std::ranges::count(kOfServers, code) > 0;
 }
 
 Task<Result<std::vector<mirror::Snapshot>>> received_in(Loop& loop, client::Filesystem& files, std::string path) {
@@ -128,7 +126,6 @@ Task<bool> Mirrorer::run_mirror(Loop& loop, Direction* direction, mirror::Wishes
   if (!is_outward) (void)site_.perform(change_tree(site_.files(), random_, direction->from, change_count, sizes_));
   wishes.force = direction->needs_force;
   const Time begun = loop.now();
-  const std::uint64_t losses = journal_.meta_losses;
   End here(machine_.env(), cluster_.mount_options(machine_));
   End there(site_.env(), site_.mount_options());
   here.scope.spawn(here.mirror_with(&there, {is_outward, is_outward ? direction->from : direction->to, wishes}));
@@ -143,7 +140,7 @@ Task<bool> Mirrorer::run_mirror(Loop& loop, Direction* direction, mirror::Wishes
     direction->is_interrupted = true;
     co_return false;
   }
-  judge(*direction, is_outward ? there.reports : here.reports, begun, journal_.meta_losses != losses);
+  judge(*direction, is_outward ? there.reports : here.reports, begun);
   direction->is_interrupted = !here.reports.ok() || !there.reports.ok();
   co_return !direction->is_interrupted;
 }
@@ -153,7 +150,7 @@ bool Mirrorer::lacks_space() {
          cluster_.is_drain_short();
 }
 
-void Mirrorer::judge(Direction& direction, const Reports& reports, Time begun, bool are_names_lost) {
+void Mirrorer::judge(Direction& direction, const Reports& reports, Time begun) {
   machine_.log().debug("the mirror to {} ends: {}", direction.to, reports.ok() ? "well" : reports.error().message);
   if (reports.ok()) {
     direction.needs_force = false;
@@ -193,7 +190,7 @@ void Mirrorer::judge(Direction& direction, const Reports& reports, Time begun, b
                       "a mirror meets a full disk"))
     return;
   // specification/mirror.md: "If a server fails, a run may stop with an error, and the next run continues its work."
-  if (journal_.excuse(is_troubled && is_server_failure(code, are_names_lost), "a mirror ends amid faults")) return;
+  if (journal_.excuse(is_troubled && is_server_failure(code), "a mirror ends amid faults")) return;
   journal_.fail(fmt::format("the mirror to {} fails: {}", direction.to, why));
 }
 
@@ -201,7 +198,6 @@ Task<void> Mirrorer::roll_back(client::Filesystem& files) {
   Loop& loop = machine_.loop();
   const auto wanted = std::next(inward_.sent.begin(), static_cast<long>(random_.below(inward_.sent.size())));
   const Time begun = loop.now();
-  const std::uint64_t losses = journal_.meta_losses;
   inward_.needs_force = true;
   End here(machine_.env(), cluster_.mount_options(machine_));
   here.scope.spawn(here.roll_back(wanted->first));
@@ -214,7 +210,7 @@ Task<void> Mirrorer::roll_back(client::Filesystem& files) {
   if (!done.ok()) {
     // specification/undo.md: "A rollback that is interrupted [...] must be run again."
     const bool is_full = done.code() == ErrorCode::NoSpace && lacks_space();
-    const bool has_server_failed = is_troubled && is_server_failure(done.code(), journal_.meta_losses != losses);
+    const bool has_server_failed = is_troubled && is_server_failure(done.code());
     if (!journal_.excuse(is_full || has_server_failed, "a rollback ends amid faults"))
       journal_.fail(what + " fails: " + done.error().message);
     co_return;

@@ -36,7 +36,6 @@ class Mirrorer {
   /// Deletes the folder, and all snapshots of mirrors and rollbacks.
   Task<void> clear(client::Filesystem& files);
 
-  ProcessId machine() const { return machine_.id(); }
   std::uint64_t compared_count() const { return compared_count_; }
   bool has_rolled_back() const { return has_rolled_back_; }
 
@@ -56,7 +55,7 @@ class Mirrorer {
   Task<void> work();
   /// It is killed after `limit`, or soon after stop(). Returns whether it has ended well.
   Task<bool> run_mirror(Loop& loop, Direction* direction, mirror::Wishes wishes, Duration limit);
-  void judge(Direction& direction, const Reports& reports, Time begun, bool are_names_lost);
+  void judge(Direction& direction, const Reports& reports, Time begun);
   Task<void> roll_back(client::Filesystem& files);
   Task<void> wait_for(Loop& loop, std::vector<const End*> ends, Duration limit);
   /// `again`: also those that were compared before.

@@ -248,8 +248,7 @@ Task<void> RestoreDrill::use_old_metadata(SimProcess& machine) {
     client::OpenFlags flags;
     flags.write = !shape_.is_full && random_.one_in(2);
     const Result<client::Opened> opened = co_await filesystem->open_found(file->inode, flags);
-    const bool must_have_name =
-        !file->unlinked && !file->may_be_back && checkpoint.durable.contains(metaserver::keys::inode(file->inode));
+    const bool must_have_name = !file->unlinked && checkpoint.durable.contains(metaserver::keys::inode(file->inode));
     if (must_have_name && (!opened.ok() || opened->attributes.link_count == 0)) {
       // specification/restore.md: "If all dataservers of a file have lost their disks [...] The file may count as
       // deleted".
@@ -301,8 +300,7 @@ Task<Result<void>> RestoreDrill::check_newest(client::Filesystem& filesystem, co
 Task<Result<void>> RestoreDrill::overwrite(client::Filesystem& filesystem, Journal::File* file,
                                            client::HandleId handle) {
   const std::string bytes(kBlockSizeDefault, 'W');
-  // The oracle would take its size for certain after the fsync.
-  if (file->growth_in_doubt || file->model.size() < bytes.size()) co_return Result<void>();
+  if (file->model.size() < bytes.size()) co_return Result<void>();
   file->model.write(0, bytes);
   Buffer data = Buffer::copy_of(bytes_of(bytes));
   client::PreparedWrite prepared = client::prepare_write(0, std::move(data), client::block_size_of(handle));
@@ -452,8 +450,6 @@ Task<void> RestoreDrill::check_rescued(SimProcess& machine, std::optional<std::s
       journal_.fail("a file that was synced 3 s before the loss lacks its bytes");
   }
   (void)co_await remove_path(*filesystem, kLastFile);
-  // The next restore may cut the metaserver's power, which would bring the file back.
-  (void)co_await filesystem->sync_directory(kRootInode);
   co_await filesystem->unmount(world_.now() + 5s);
 }
 

@@ -291,11 +291,6 @@ class Run {
   void start_mirrorer() {
     mirrorer_.emplace(cluster_, journal_, shape_.random_of(Ingredient::Mirrors, "runs").next(), shape_.is_full,
                       shape_.has(Ingredient::FolderRollbacks));
-    // The name of a new file may go with the metaserver's power. specification/faults.md: "Metadata operations of the
-    // last 50 ms may be lost".
-    watch_.on_write = [this](ProcessId from, InodeNumber number) {
-      if (from == mirrorer_->machine()) mirrored_.insert(number);
-    };
     mirrorer_->start();
   }
 
@@ -765,18 +760,15 @@ class Run {
     co_await make_room_for_census(env, filesystem);
     std::set<InodeNumber> inodes = other_inodes();
     for (const auto& file : journal_.files) {
+      if (file->unlinked) continue;
       const Result<protocol::Attributes> found = co_await filesystem.get_attributes(file->inode);
-      bool is_there = !file->unlinked;
-      if (file->may_be_back || file->may_be_gone) is_there = found.ok() && found->link_count > 0;
-      if (is_there) inodes.insert(file->inode);
-      if (is_there) check_kept(file->name, found);
-      if (!is_there && file->may_be_gone) lost_.insert(file->inode);
+      inodes.insert(file->inode);
+      check_kept(file->name, found);
     }
     // specification/restore.md: "the old copies of files that were migrated in between" become orphans.
     lost_.insert(drill_.migrated_in_between().begin(), drill_.migrated_in_between().end());
     // So does "what was written in between to a file that now only a snapshot has".
     lost_.insert(drill_.tops_of_deleted().begin(), drill_.tops_of_deleted().end());
-    if (journal_.meta_losses > 0) lost_.merge(mirrored_);
     note(co_await drop_orphans(env, cluster_, filesystem, lost_));
     co_await check_merges(env, filesystem, inodes);
     std::set<std::uint32_t> rings = co_await check_leftovers(env, filesystem, std::move(inodes));
@@ -1015,11 +1007,10 @@ class Run {
   std::optional<Undoer> undoer_;
   std::optional<Snapshotter> snapshotter_;
   std::optional<Mirrorer> mirrorer_;
-  std::set<InodeNumber> mirrored_;  // the numbers under which it has written
-  bool has_sharers_;                // mounts that write the same blocks
-  bool has_lockers_;                // mounts that lock the same file
-  std::set<InodeNumber> lost_;      // these may become orphans
-  Ranges compared_;                 // of the file whose copies were compared last
+  bool has_sharers_;            // mounts that write the same blocks
+  bool has_lockers_;            // mounts that lock the same file
+  std::set<InodeNumber> lost_;  // these may become orphans
+  Ranges compared_;             // of the file whose copies were compared last
   std::map<std::string, std::uint64_t> routine_checked_;
   std::optional<Time> first_mounted_at_;
   Time deadline_{};  // see kSettlesWithin

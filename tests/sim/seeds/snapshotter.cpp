@@ -57,12 +57,9 @@ bool may_wait_for_space(Cluster& cluster, const Journal& journal) {
   return has_holder_in_reserve(cluster) || lacks_space_to_replace(cluster, journal);
 }
 
-bool surely_has_name(const Journal::File& file) { return !file.unlinked && !file.may_be_gone && !file.in_doubt; }
-
 void add_names_of(const Journal::File& file, std::set<std::string>& names) {
   names.insert({file.name, file.new_name});
-  names.insert(file.other_names.begin(), file.other_names.end());
-  for (const auto& old : file.old_names) names.insert(old.second);
+  names.insert(file.old_names.begin(), file.old_names.end());
 }
 
 bool is_modified(const protocol::Attributes& one, const protocol::Attributes& other) {
@@ -142,7 +139,6 @@ Task<void> Snapshotter::check_expiry(Loop& loop, client::Filesystem& filesystem)
 
 /// Nobody knows its moment. But its files have bytes that they once had, and it goes only for newer ones.
 Task<void> Snapshotter::check_scheduled(client::Filesystem& filesystem) {
-  const std::uint64_t losses = journal_.meta_losses;
   Result<protocol::FolderReply> all = co_await list_all_snapshots(filesystem);
   if (!all.ok()) co_return;
   std::erase_if(all->snapshots, [](const auto& snapshot) { return !snapshot.is_scheduled || snapshot.is_pending; });
@@ -165,9 +161,7 @@ Task<void> Snapshotter::check_scheduled(client::Filesystem& filesystem) {
   const bool is_replaced =
       is_gone && std::ranges::count(all->snapshots, kept.name, &protocol::SnapshotInfo::name) == 0 &&
       std::ranges::count(all->snapshots, true, &protocol::SnapshotInfo::is_scheduled) >= kScheduledKept;
-  if (journal_.excuse(is_replaced || (is_gone && losses != journal_.meta_losses),
-                      "a scheduled snapshot ends while it is read"))
-    co_return;
+  if (journal_.excuse(is_replaced, "a scheduled snapshot ends while it is read")) co_return;
   journal_.fail(fmt::format("snapshot {}: {}", kept.name, wrong.ok() ? *wrong : wrong.error().message));
 }
 
@@ -182,7 +176,6 @@ Task<void> Snapshotter::clone_from(client::Filesystem& filesystem, const Kept* k
   const std::string path = fmt::format("/from-snapshot-{}", clones_.size());
   clones_[path];
   const Time begun = journal_.now();
-  const std::uint64_t losses = journal_.meta_losses;
   Layout made_in = file->layout;
   const Result<void> cloned = co_await clone_to_path(filesystem, file->inode, path, &made_in);
   if (cloned.ok()) {
@@ -194,11 +187,11 @@ Task<void> Snapshotter::clone_from(client::Filesystem& filesystem, const Kept* k
   const bool is_too_deep = cloned.code() == ErrorCode::TooManyLinks && file->below.size() >= protocol::kLayerCountMax;
   if (journal_.excuse(is_too_deep, "a file has too many layers for a clone")) co_return;
   // specification/undo.md: "the source and the target must have the same copies, block size and stripe size [...] all
-  // dataservers of the source must answer". The target may also have gone with the metaserver's power.
+  // dataservers of the source must answer".
   const bool may_differ = journal_.may_migrate(file->layout) || journal_.may_migrate(made_in);
   const bool is_refused = (cloned.code() == ErrorCode::InvalidArgument && may_differ) ||
                           (cloned.code() == ErrorCode::Busy && journal_.troubled_until >= begun);
-  if (!journal_.excuse(is_refused || losses != journal_.meta_losses, "a clone is refused"))
+  if (!journal_.excuse(is_refused, "a clone is refused"))
     journal_.fail("a clone from a snapshot fails: " + cloned.error().message);
 }
 
@@ -223,14 +216,12 @@ Snapshotter::Kept Snapshotter::about_to_take(std::string name, std::string folde
   if (journal_.shared.model) kept.shared_moment = journal_.shared.model->now();
   kept.locked_number = journal_.locked.synced;
   kept.name_tree_count = journal_.name_trees.size();
-  kept.were_names_in_doubt = journal_.are_names_in_doubt;
-  kept.meta_losses = journal_.meta_losses;
   for (const auto& file : journal_.files) {
     if (!kept.folder.empty() || file->inode == 0 || file->may_be_empty) continue;
     Before& before = kept.files.emplace_back();
     before.file = file.get();
     before.seen = file->model.seen_by_others();
-    before.must_be_there = surely_has_name(*file);
+    before.must_be_there = !file->unlinked;
     add_names_of(*file, before.names);
   }
   return kept;
@@ -327,7 +318,6 @@ Task<void> Snapshotter::check_diff(client::Filesystem& filesystem, const Kept* e
 void Snapshotter::note_names(const Kept& kept) {
   if (journal_.name_trees.empty() || (!kept.folder.empty() && kept.folder != kNamesFolder)) return;
   SeenNames seen{kept.name, std::max<std::size_t>(kept.name_tree_count, 1) - 1, journal_.name_trees.size(), {}};
-  seen.may_be_older = kept.were_names_in_doubt || kept.meta_losses != journal_.meta_losses;
   const std::string top = kept.folder.empty() ? kNamesFolder : "";
   for (const auto& entry : kept.tree)
     if (entry.first.starts_with(top + "/")) seen.paths.insert(entry.first.substr(top.size()));
@@ -338,15 +328,10 @@ void Snapshotter::note_names(const Kept& kept) {
 void Snapshotter::check_names() {
   const auto& trees = journal_.name_trees;
   for (const SeenNames& seen : seen_names_) {
-    const auto is_found_from = [&](std::size_t first) {
-      for (std::size_t i = first; i <= seen.last && i < trees.size(); ++i)
-        if (trees[i] == seen.paths) return true;
-      return false;
-    };
-    if (is_found_from(seen.first)) continue;
-    // specification/faults.md: "Metadata operations of the last 50 ms may be lost".
-    if (!journal_.excuse(seen.may_be_older && is_found_from(0), "names may be older after the metaserver lost power"))
-      journal_.fail(fmt::format("snapshot {} has names that were not there together", seen.snapshot));
+    bool is_found = false;
+    for (std::size_t i = seen.first; i <= seen.last && i < trees.size() && !is_found; ++i)
+      is_found = trees[i] == seen.paths;
+    if (!is_found) journal_.fail(fmt::format("snapshot {} has names that were not there together", seen.snapshot));
   }
 }
 
@@ -378,7 +363,7 @@ void Snapshotter::fix_moment(Kept& kept) {
     if (before.model) continue;
     before.model = before.file->model;
     before.model->forget_after(before.last);
-    before.must_be_there = before.must_be_there && surely_has_name(*before.file);
+    before.must_be_there = before.must_be_there && !before.file->unlinked;
     add_names_of(*before.file, before.names);
   }
 }

@@ -81,15 +81,12 @@ class Snapshotter {
     SharedModel::Moment shared_moment = 0;
     std::uint64_t locked_number = 0;
     std::size_t name_tree_count = 0;
-    bool were_names_in_doubt = false;
-    std::uint64_t meta_losses = 0;
   };
   struct SeenNames {
     std::string snapshot;
     std::size_t first = 0;  // of Journal::name_trees
     std::size_t last = 0;   // a change may have been under way
     std::set<std::string> paths;
-    bool may_be_older = false;  // a power cut may have taken the names back unseen
   };
 
   Task<void> work(Env& env, client::Options mount);

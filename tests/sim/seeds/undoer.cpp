@@ -169,7 +169,7 @@ bool Undoer::may_have_given_way(const std::vector<Layout>& layouts, Time since) 
 Task<void> Undoer::work(Env& env, client::Options mount) {
   const std::unique_ptr<client::Filesystem> filesystem = co_await mount_patiently(env, std::move(mount));
   while (!is_stopping_) {
-    // Whatever else goes wrong, or is taken back by a power cut, shows in the end.
+    // Whatever else goes wrong shows in the end.
     const Result<void> done = co_await step(*filesystem, env.random.below(1000));
     if (done.code() == ErrorCode::OverQuota) journal_.fail("a restore does not fit: " + done.error().message);
     co_await look(*filesystem);

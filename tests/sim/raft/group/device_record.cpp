@@ -38,12 +38,8 @@ raft::Configuration DeviceImage::configuration() const {
 }
 
 void DeviceRecord::finish(std::uint64_t number) {
-  bool is_synced = false;
-  for (; !under_way_.empty() && under_way_.front().number <= number; under_way_.pop_front()) {
-    is_synced = is_synced || under_way_.front().must_survive_power_cut;
-    unsynced_.push_back(std::move(under_way_.front()));
-  }
-  for (; is_synced && !unsynced_.empty(); unsynced_.pop_front()) image_.apply(unsynced_.front());
+  for (; !under_way_.empty() && under_way_.front().number <= number; under_way_.pop_front())
+    image_.apply(under_way_.front());
 }
 
 std::string DeviceRecord::start(DeviceImage found) {
@@ -65,11 +61,9 @@ std::string DeviceRecord::start(DeviceImage found) {
 std::vector<raft::Configuration> DeviceRecord::configurations() const {
   std::vector<raft::Configuration> all{image_.configuration()};
   DeviceImage later = image_;
-  for (const auto* stores : {&unsynced_, &under_way_}) {
-    for (const raft::Store& store : *stores) {
-      later.apply(store);
-      if (raft::Configuration next = later.configuration(); next != all.back()) all.push_back(std::move(next));
-    }
+  for (const raft::Store& store : under_way_) {
+    later.apply(store);
+    if (raft::Configuration next = later.configuration(); next != all.back()) all.push_back(std::move(next));
   }
   return all;
 }

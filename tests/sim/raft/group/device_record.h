@@ -37,13 +37,12 @@ class DeviceRecord {
   DeviceImage& image() { return image_; }
   const DeviceImage& image() const { return image_; }
   /// Whether the disk has exactly that.
-  bool is_certain() const { return unsynced_.empty() && under_way_.empty(); }
+  bool is_certain() const { return under_way_.empty(); }
   /// All that the next start may go by.
   std::vector<raft::Configuration> configurations() const;
 
  private:
   DeviceImage image_;
-  std::deque<raft::Store> unsynced_;
   std::deque<raft::Store> under_way_;
 };
 

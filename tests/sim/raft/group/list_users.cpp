@@ -72,11 +72,6 @@ Duration ListUsers::longest_since(Time begin) const {
   return longest;
 }
 
-void ListUsers::forget_after(std::uint64_t place) {
-  for (Operation& operation : operations_)
-    if (operation.ended && operation.value > place) operation.is_void = true;
-}
-
 std::string ListUsers::check(const Places& list) const {
   struct Moment {
     Time when = {};
@@ -87,7 +82,7 @@ std::string ListUsers::check(const Places& list) const {
   std::vector<Moment> moments;
   for (std::size_t i = 0; i < operations_.size(); ++i) {
     const Operation& operation = operations_[i];
-    if (!operation.ended || operation.is_void) continue;
+    if (!operation.ended) continue;
     moments.push_back({operation.begun, false, i});
     moments.push_back({*operation.ended, true, i});
     if (operation.request.is_read) continue;

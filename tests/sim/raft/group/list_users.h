@@ -24,8 +24,6 @@ class ListUsers {
   std::size_t done_count() const;
   /// The longest that an operation took which began after `begin`.
   Duration longest_since(Time begin) const;
-  /// Numbers after this place are lost, and that is no fault.
-  void forget_after(std::uint64_t place);
   /// What is wrong with the history, if the list is this one in the end; empty: nothing.
   std::string check(const Places& list) const;
 
@@ -35,7 +33,6 @@ class ListUsers {
     Time begun = {};
     std::optional<Time> ended = {};
     std::uint64_t value = 0;
-    bool is_void = false;
   };
   void begin(std::size_t user);
   void ask(std::size_t user, std::size_t operation);

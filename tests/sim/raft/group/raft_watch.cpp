@@ -99,8 +99,6 @@ void RaftWatch::see_message(const raft::Message& message, const DeviceImage& ima
       fail(fmt::format("election safety: no majority has voted for the leader of term {}", message.term));
     check_completeness(message.from, message.term);
   }
-  if (append != nullptr && !append->entries.empty()) check_sent(message.from, image, append->commit);
-  if (piece != nullptr) check_sent(message.from, image, piece->snapshot.last.index);
 }
 
 void RaftWatch::check_completeness(const raft::MemberId& leader, raft::Term term) {
@@ -151,20 +149,9 @@ void RaftWatch::check_commitment(const raft::MemberId& leader, const DeviceImage
   if (log.id_at(last).term != log.term)
     return fail(fmt::format("commitment: entry {} of term {} is committed in term {} without a later one", last,
                             log.id_at(last).term, log.term));
-  if (log.configuration_at(last).members.size() == 1) return;  // who is alone may answer before it syncs
   if (!promises_.have_stored(last, leader, log.term, before, image) &&
       !promises_.have_stored(last, leader, log.term, log.configurations.back(), image))
-    return fail(fmt::format("commitment: entry {} is not on the devices of a majority", last));
-  on_majority_ = std::max(on_majority_, last);
-}
-
-/// What a leader committed while it was alone is on its device before others hear of it.
-void RaftWatch::check_sent(const raft::MemberId& leader, const DeviceImage& image, raft::Index commit) {
-  if (commit <= on_majority_) return;
-  const Log& log = logs_[leader];
-  if (!promises_.have_stored(commit, leader, log.term, log.configurations.back(), image))
-    return fail(fmt::format("commitment: entry {} is sent as committed, but no majority has it", commit));
-  on_majority_ = commit;
+    fail(fmt::format("commitment: entry {} is not on the devices of a majority", last));
 }
 
 /// A leader has put other members into its log.
@@ -209,11 +196,6 @@ void RaftWatch::see_read(raft::Index known, raft::Index applied) {
   if (applied < std::min<raft::Index>(known, committed_.size()))
     fail(fmt::format("reads: one is answered as of entry {}, and {} may have been acknowledged before it came", applied,
                      known));
-}
-
-void RaftWatch::forget_after(raft::Index last) {
-  if (committed_.size() > last) committed_.resize(last);
-  configurations_.erase(configurations_.upper_bound(last), configurations_.end());
 }
 
 }  // namespace mendfs::sim

@@ -38,8 +38,6 @@ class RaftWatch {
   raft::Index may_be_known(raft::Term term, raft::Index applied) const;
   /// A read is answered from a state with `applied` entries. `known`: may_be_known() when it came.
   void see_read(raft::Index known, raft::Index applied);
-  /// A group of one may lose what was not synced.
-  void forget_after(raft::Index last);
   void fail(std::string what);
 
   /// The first thing that was wrong; empty: nothing.
@@ -74,7 +72,6 @@ class RaftWatch {
   void check_completeness(const raft::MemberId& leader, raft::Term term);
   void check_commitment(const raft::MemberId& leader, const DeviceImage& image, raft::Index last,
                         const raft::Configuration& before);
-  void check_sent(const raft::MemberId& leader, const DeviceImage& image, raft::Index commit);
   void check_change(const Log& log);
 
   std::map<raft::MemberId, Log> logs_;
@@ -83,7 +80,6 @@ class RaftWatch {
   Promises promises_;
   std::vector<Committed> committed_;                           // by index - 1
   std::map<raft::Index, raft::Configuration> configurations_;  // committed ones
-  raft::Index on_majority_ = 0;                                // all up to here are known to be on the devices of one
   bool has_new_members_ = false;                               // in the output that is being seen
   std::string failure_;
 };

@@ -100,19 +100,7 @@ void SimGroup::see_start(Host host, const raft::MemberId& id, DeviceImage found,
   homes_[id] = host;
   if (const std::string wrong = machine.record.start(std::move(found)); !wrong.empty())
     watch_.fail(fmt::format("m{}: {}", host, wrong));
-  expect_loss(host);
   watch_.start(id, machine.record.image(), applied);
-}
-
-/// A group of one may lose what it had not synced.
-void SimGroup::expect_loss(Host host) {
-  const DeviceImage& image = record_of(host).image();
-  const std::vector<raft::Member> members = image.configuration().members;
-  if (members.size() != 1 || members.front().id != id_of(host) || !image.is_whole()) return;
-  if (image.last() >= watch_.committed()) return;
-  watch_.forget_after(image.last());
-  ++loss_count_;
-  if (on_loss) on_loss(image.last());
 }
 
 void SimGroup::kill(Host host) {
@@ -232,9 +220,7 @@ void SimGroup::send(Host from, Host to, std::string message) {
 void SimGroup::call(Host host, Request request, Answer answer) {
   const Answer answer_later = [this, host, answer = std::move(answer)](std::optional<std::uint64_t> value) {
     if (dies(host)) return;
-    carry(host, hosts_.size(), [this, answer, value, losses = loss_count_] {
-      if (losses == loss_count_) answer(value);
-    });
+    carry(host, hosts_.size(), [answer, value] { answer(value); });
   };
   carry(hosts_.size(), host, [this, host, request, answer_later] {
     run_in(host, [=](SimMember& member) { member.serve(request, answer_later); });

@@ -120,9 +120,6 @@ class SimGroup {
   std::uint64_t message_count() const { return message_count_; }
   /// Called with each message that is sent and not lost.
   std::function<void(Host from, Host to, const raft::Message&)> on_message;
-  /// Called when a group of one has lost what it had not synced: its list ends at this place. Answers that were under
-  /// way are lost, too.
-  std::function<void(std::uint64_t place)> on_loss;
 
  private:
   struct Machine {
@@ -140,14 +137,12 @@ class SimGroup {
   /// Whether the process dies at this action, or has before.
   bool dies(Host host);
   void end_processes();
-  void expect_loss(Host host);
   void carry(Host from, Host to, const std::function<void()>& arrive);
 
   Conditions conditions_;
   Settings settings_;
   RaftWatch watch_;
   std::uint64_t message_count_ = 0;
-  std::uint64_t loss_count_ = 0;
   std::vector<Machine> hosts_;
   std::map<raft::MemberId, Host> homes_;  // of each directory there ever was
   std::set<std::pair<Host, Host>> cuts_;

@@ -74,9 +74,8 @@ void SimMember::serve(const Request& request, Answer answer) {
   metaserver::UpdateVersion update{.name = std::to_string(request.number), .record = {}};
   update.record.version = static_cast<std::int64_t>(index);
   const metaserver::Command command{.body = std::move(update)};
-  // Alone, it may come back before propose() has ended.
   proposed_.insert_or_assign(index, Proposed{served_.term, answer});
-  if (member_.propose({encode(command)}, raft::Survives::Kill).ok()) return;
+  if (member_.propose({encode(command)}).ok()) return;
   proposed_.erase(index);
   answer(std::nullopt);
 }

@@ -108,8 +108,6 @@ struct FakeNamespace {
   std::uint32_t leader = 0;  // the member of the group that serves
   Level level = kLevel;      // below kPromisedLevel, the metaserver is of an earlier release and opens no session
   std::uint64_t log_index = 0;
-  std::uint64_t durable = 0;
-  std::set<std::uint64_t> kept_epochs;  // earlier ones, of which nothing was lost
   InodeNumber next_inode = 10;
   RingNumber ring = 1;                           // of new files
   std::uint32_t block_size = kBlockSizeDefault;  // of new files
@@ -129,7 +127,6 @@ struct FakeNamespace {
   int unmarks = 0;                    // calls, each of many files
   std::vector<InodeNumber> unlinked;  // asked at each renewal until answered
   std::vector<InodeNumber> said_open, said_not_open;
-  std::uint32_t syncs = 0;
   // Of replies; what they say, or do, is of the moment when the request came.
   Duration setattr_delay{0};
   Duration lookup_delay{0};
@@ -179,7 +176,6 @@ class FakeMetaserver : public ConnectionHandler {
   Result<protocol::Attributes> handle(const protocol::AbandonRequest& request);
   Result<protocol::CloneRequest::Answer> handle(const protocol::CloneRequest& request);
   Result<protocol::Nothing> handle(const protocol::UnmarkRequest& request);
-  Result<protocol::Nothing> handle(const protocol::SyncMetaRequest& request);
   Result<protocol::StatFsReply> handle(const protocol::StatFsRequest&) {
     ++names_.spaces_told;
     return names_.space;

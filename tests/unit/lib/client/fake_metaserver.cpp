@@ -34,7 +34,6 @@ FakeMetaserver::FakeMetaserver(Env& env, FakeCluster& cluster, FakeNamespace& na
   add<AbandonRequest>();
   add<CloneRequest>();
   add<UnmarkRequest>();
-  add<SyncMetaRequest>();
   add<ReadDirectoryRequest>();
   add<StatFsRequest>();
   add<ChangesRequest>();
@@ -124,7 +123,6 @@ std::string FakeMetaserver::answer_now(const std::string& packed) {
   } else {
     reply.message = result.error().message;
   }
-  reply.durable = names_.durable;
   reply.as_of = names_.log_index;
   reply.time = env_.loop.wall_now();
   const std::string packed_reply = pack(reply);
@@ -287,14 +285,6 @@ Result<CloneRequest::Answer> FakeMetaserver::handle(const CloneRequest& request)
   target.size = source.size;
   ++target.change;
   return CloneRequest::Answer{target, source.content_change};
-}
-
-Result<Nothing> FakeMetaserver::handle(const SyncMetaRequest& request) {
-  if (names_.kept_epochs.contains(request.epoch)) return Nothing{};
-  if (request.index > 0 && request.epoch != names_.epoch) return Error{ErrorCode::Stale, "lost"};
-  ++names_.syncs;
-  names_.durable = names_.log_index;
-  return Nothing{};
 }
 
 Result<ReadDirectoryReply> FakeMetaserver::handle(const ReadDirectoryRequest&) {

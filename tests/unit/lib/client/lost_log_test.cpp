@@ -1,5 +1,4 @@
-// A metaserver whose machine lost power, and with it the end of the log: other changes get the numbers of the lost
-// ones.
+// A restore has taken the end of the metaserver's log, and other changes get the numbers of the lost ones.
 #include <catch2/catch.hpp>
 
 #include "tests/unit/lib/client/mounted.h"
@@ -62,7 +61,7 @@ TEST_CASE("names of a lost change are not kept, and those of the change with its
   CHECK(f.is_kept("new"));
 }
 
-TEST_CASE("what was asked before the power cut is asked again after it", "[client]") {
+TEST_CASE("what was asked before the restore is asked again after it", "[client]") {
   Fixture f;
   const InodeNumber lost = f.names.names.at("lost");
   f.names.lookup_delay = 3s;
@@ -78,7 +77,7 @@ TEST_CASE("what was asked before the power cut is asked again after it", "[clien
   CHECK(f.look_up("lost").code() == ErrorCode::NotFound);
 }
 
-TEST_CASE("a file whose size was told and lost is closed once it has been told again", "[client]") {
+TEST_CASE("a close does not wait for a size that was reported, and a restore gets it again", "[client]") {
   Mounted mount;
   const Opened file = mount.create("a");
   mount.write(file.handle, 0, pattern(4000, 1));
@@ -89,15 +88,9 @@ TEST_CASE("a file whose size was told and lost is closed once it has been told a
   mount.cluster.metaserver().kill();
   names.inodes.at(inode).size = 0;
   ++names.epoch;
-  std::optional<Result<void>> closed;
-  Scope scope;
-  scope.spawn(sim::detail::keep_result(mount.filesystem->flush(file.handle), &closed));
-  mount.cluster.world.run_for(100ms);
-  CHECK_FALSE(closed.has_value());
+  CHECK(mount.cluster.run(mount.filesystem->flush(file.handle), 1s).ok());
   mount.cluster.start_metaserver();
-  REQUIRE(mount.cluster.world.run_until([&] { return closed.has_value(); }, 5s));
-  CHECK(closed->ok());
-  CHECK(names.inodes.at(inode).size == 4000);
+  CHECK(mount.cluster.world.run_until([&] { return names.inodes.at(inode).size == 4000; }, 10s));
 }
 
 TEST_CASE("a metaserver that never knows what has changed is asked again and again, but not without a pause",

@@ -147,8 +147,8 @@ TEST_CASE("an append goes behind what another mount has appended", "[client]") {
   append(5700);
   CHECK(names.inodes[inode].size == 6400);
   CHECK(pages_forgotten == 1);
-  // Whoever writes alone neither asks for the end, nor syncs the changes of others.
-  CHECK(names.calls - calls == 2 * calls_after_change - 2);
+  // Whoever writes alone does not ask for the end.
+  CHECK(names.calls - calls == 2 * calls_after_change - 1);
 }
 
 TEST_CASE("a deleted file has nothing to tell", "[client]") {
@@ -169,7 +169,6 @@ TEST_CASE("a deleted file has nothing to tell", "[client]") {
     CHECK(mount.cluster.world.now() < before + 1s);
   }
   SECTION("a sync ends, though the metaserver has restarted") {
-    REQUIRE(mount.cluster.run(mount.filesystem->sync_directory(kRootInode)));
     mount.cluster.metaserver().kill();
     mount.cluster.world.run_for(100ms);
     ++names.epoch;

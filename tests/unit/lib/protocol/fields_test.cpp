@@ -168,15 +168,14 @@ TEMPLATE_TEST_CASE("every message survives the trip, and no part of one passes f
                    ReadDirectoryReply, ReadDirectoryRequest, OpenRequest, OpenRequest::Answer, SettleRequest,
                    ReportRequest, ReportManyRequest, RecordReadsRequest, AbandonRequest, UnmarkRequest, SetXattrRequest,
                    RemoveXattrRequest, XattrReply, GetXattrRequest, ListXattrReply, ListXattrRequest, StatFsReply,
-                   StatFsRequest, SyncMetaRequest, RingInfo, OpenSessionRequest, OpenSessionRequest::Answer,
-                   RenewRequest, RenewRequest::Answer, CloseSessionRequest, ControlReply, NodeIdentity, ReserveReply,
-                   ReserveRequest, PassOnReply, PassOnRequest, HeartbeatReply, HeartbeatRequest, CutsReply, CutsRequest,
-                   ExtentsReply, ExtentsRequest, MessageHeader, HelloReply, HelloRequest, FileRef, HolderPosition,
-                   WriteReply, WriteRequest, DirectWriteReply, DirectWriteRequest, MapReply, MapRequest, ReadReply,
-                   ReadRequest, AuditReply, AuditRequest, RepairReply, RepairRequest, SyncReply, SyncRequest,
-                   ForwardRequest, FetchReply, FetchRequest, ListReply, ListRequest, HandshakeReply, HandshakeRequest,
-                   AskWriteReply, AskWriteRequest, WriteAnewRequest, RunSummary, ChangedNamesRequest,
-                   ChangedNamesRequest::Answer) {
+                   StatFsRequest, RingInfo, OpenSessionRequest, OpenSessionRequest::Answer, RenewRequest,
+                   RenewRequest::Answer, CloseSessionRequest, ControlReply, NodeIdentity, ReserveReply, ReserveRequest,
+                   PassOnReply, PassOnRequest, HeartbeatReply, HeartbeatRequest, CutsReply, CutsRequest, ExtentsReply,
+                   ExtentsRequest, MessageHeader, HelloReply, HelloRequest, FileRef, HolderPosition, WriteReply,
+                   WriteRequest, DirectWriteReply, DirectWriteRequest, MapReply, MapRequest, ReadReply, ReadRequest,
+                   AuditReply, AuditRequest, RepairReply, RepairRequest, SyncReply, SyncRequest, ForwardRequest,
+                   FetchReply, FetchRequest, ListReply, ListRequest, HandshakeReply, HandshakeRequest, AskWriteReply,
+                   AskWriteRequest, WriteAnewRequest, RunSummary, ChangedNamesRequest, ChangedNamesRequest::Answer) {
   for (std::uint64_t seed = 1; seed <= 12; ++seed) {
     const auto value = filled<TestType>(seed);
     const std::string packed = pack(value);

@@ -71,7 +71,7 @@ TEST_CASE("entries are durable after a sync and not before", "[log]") {
   CHECK(fixture.log().durable() == 3);
   REQUIRE(fixture.append(texts(4, 1)).ok());
   CHECK(fixture.log().durable() == 3);
-  REQUIRE(fixture.log().sync_now().ok());
+  REQUIRE(fixture.sync().ok());
   CHECK(fixture.log().durable() == 4);
 }
 
@@ -153,25 +153,19 @@ TEST_CASE("a sync that finds no space waits for it, and loses nothing", "[log]")
     if (operation == sim::DiskOperation::Sync) return Error{ErrorCode::NoSpace, "no space left"};
     return std::nullopt;
   });
-  SECTION("asked for by one that waits") {
-    bool is_synced = false;
-    Scope scope;
-    struct Waiter {
-      static Task<void> run(SegmentedLog* log, bool* done) { *done = (co_await log->sync(log->accepted())).ok(); }
-    };
-    scope.spawn(Waiter::run(&fixture.log(), &is_synced));
-    fixture.world().run_for(std::chrono::seconds(3));
-    CHECK_FALSE(is_synced);
-    CHECK(fixture.append(texts(6, 1)).code() == ErrorCode::NoSpace);
-    fixture.disk().set_fault({});
-    fixture.world().run_for(std::chrono::seconds(1));
-    CHECK(is_synced);
-  }
-  SECTION("asked for by one that does not") {
-    CHECK(fixture.log().sync_now().code() == ErrorCode::NoSpace);
-    fixture.disk().set_fault({});
-    fixture.world().run_for(std::chrono::seconds(1));
-  }
+  std::optional<Result<void>> synced;
+  Scope scope;
+  scope.spawn(sim::detail::keep_result(fixture.log().sync(5), &synced));
+  fixture.world().run_for(std::chrono::seconds(3));
+  CHECK_FALSE(synced);
+  CHECK(fixture.log().waits_for_space());
+  CHECK(fixture.append(texts(6, 1)).code() == ErrorCode::NoSpace);
+  const bool is_given_up = GENERATE(false, true);
+  if (is_given_up) scope.cancel_all();
+  fixture.disk().set_fault({});
+  fixture.world().run_for(std::chrono::seconds(1));
+  CHECK((synced && synced->ok()) == !is_given_up);
+  CHECK_FALSE(fixture.log().waits_for_space());
   CHECK(fixture.log().durable() == 5);
   REQUIRE(fixture.append(texts(6, 1)).ok());
   REQUIRE(fixture.sync().ok());

@@ -33,30 +33,23 @@ TEST_CASE("an entry is committed when a majority has it on its devices, the lead
   }
 }
 
-TEST_CASE("a group of one leads at once, and answers before it syncs", "[raft]") {
+TEST_CASE("a group of one leads at once, and commits an entry only when it is stored", "[raft]") {
   OneMember member({kSelf});
   member.settle();
   REQUIRE(member.standing.leads);
   member.stores.clear();
+  member.applied.clear();
   REQUIRE(member.raft.propose({"a"}).ok());
+  member.take();
+  CHECK(member.applied.empty());
   member.settle();
-  REQUIRE(member.stores.size() == 1);
-  CHECK_FALSE(member.stores[0].must_survive_power_cut);
-  CHECK(member.applied.back() == command(2, "a"));
+  CHECK(member.stores.size() == 1);
+  CHECK(member.applied == std::vector<Entry>{command(2, "a")});
 
-  SECTION("unless it has to survive more") {
-    REQUIRE(member.raft.propose({"b"}, Survives::PowerCut).ok());
-    member.take();
-    CHECK(member.stores.back().must_survive_power_cut);
-    CHECK(member.applied.back() == command(2, "a"));
-    member.settle();
-    CHECK(member.applied.back() == command(2, "b"));
-  }
-  SECTION("until somebody joins: then all of it is synced before the other gets anything") {
+  SECTION("a member that joins gets nothing before the leader has stored the new configuration") {
     REQUIRE(member.raft.add_member(kOther, "m2:1111").ok());
     member.sent.clear();
     member.take();
-    CHECK(member.stores.back().must_survive_power_cut);
     CHECK(member.take_sent<AppendRequest>().back().entries.empty());
     member.hear(kOther, 2, AppendReply{.index = 2});  // it has nothing
     member.hear(kOther, 2, AppendReply{.is_match = true});
@@ -70,9 +63,6 @@ TEST_CASE("a group of one leads at once, and answers before it syncs", "[raft]")
     REQUIRE(requests.size() == 2);
     CHECK(requests[0].entries.size() == 2);
     CHECK(requests[1].previous == EntryId{2, 2});
-    REQUIRE(member.raft.propose({"b"}).ok());
-    member.settle();
-    CHECK(member.stores.back().must_survive_power_cut);
   }
 }
 

@@ -164,7 +164,7 @@ TEST_CASE("whoever may have cached what has changed hears of it at once, and the
   CHECK(is_seen);
 }
 
-TEST_CASE("numbers that are given again after a power cut are not taken for those that were lost", "[change_feed]") {
+TEST_CASE("numbers that are given again after a restore are not taken for those that were lost", "[change_feed]") {
   Fixture before;
   for (std::uint64_t i = 11; i <= 14; ++i) before.feed.add(i, kTheirs, touched(i), false);
   before.ask_as(kOurs, 10);

@@ -177,12 +177,31 @@ TEST_CASE("a wait that could never end is refused", "[locks]") {
   CHECK(news_of(first) == News::Free);
 }
 
-TEST_CASE("after a power cut nobody gets a lock before all mounts have said what they have", "[locks]") {
+TEST_CASE("a power cut right after a grant keeps the lock, and nobody waits for claims", "[locks]") {
   LockedCluster c;
   c.live(1s);
-  REQUIRE(c.lock(kSessionA, LockType::Exclusive) == LockResult::Granted);
-  c.cluster->cut_server_power();  // takes the lock, which was not synced
+  REQUIRE(c.lock(kSessionA, LockType::Exclusive, {0, 9}) == LockResult::Granted);
+  c.cluster->cut_server_power();
   REQUIRE(c.cluster->start_server().ok());
+  CHECK(c.lock(kSessionB, LockType::Exclusive, {0, 9}) == LockResult::Taken);
+  CHECK(c.lock(kSessionB, LockType::Exclusive, {10, 19}) == LockResult::Granted);
+}
+
+TEST_CASE("after a restore nobody gets a lock before all mounts have said what they have", "[locks]") {
+  LockedCluster c;
+  c.live(1s);
+  const Result<rpc::Value> checkpoint = c.cluster->call_by_hand("checkpoint.create");
+  REQUIRE(checkpoint.ok());
+  REQUIRE(c.lock(kSessionA, LockType::Exclusive) == LockResult::Granted);
+  REQUIRE(c.cluster->call_by_hand("checkpoint.restore", {*checkpoint}).ok());
+  (void)sim::run(c.cluster->world(), c.cluster->server().failed());
+  c.cluster->kill_server();
+  REQUIRE(c.cluster->start_server().ok());
+  SECTION("in the same start") {}
+  SECTION("after an ordinary start has followed") {
+    c.cluster->kill_server();
+    REQUIRE(c.cluster->start_server().ok());
+  }
   c.claim(kSessionB, {});
   CHECK(c.lock(kSessionB, LockType::Exclusive) == LockResult::NotYet);
   c.claim(kSessionA, {{.owner = {}, .type = LockType::Exclusive, .bytes = {}, .pid = 0, .since = 0}});

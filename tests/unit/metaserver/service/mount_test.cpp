@@ -150,68 +150,6 @@ TEST_CASE("a restarted metaserver goes on with its ring in a new epoch", "[mount
   CHECK(later.reply.inode >> kEpochShift == found.meta.epoch);
 }
 
-TEST_CASE("a sync of a change that a power cut took is stale, though another has its number", "[mount]") {
-  bool was_lost = false;
-  bool was_kept = false;
-  for (std::uint64_t seed = 1; seed <= 8; ++seed) {
-    Cluster cluster(2, seed);
-    cluster.start_nodes();
-    REQUIRE(cluster.start_server().ok());
-    REQUIRE(cluster.mount(kSessionA, cluster.addresses()).ok());
-    const auto kept = cluster.make(kSessionA, 1, "kept");
-    protocol::SyncMetaRequest sync;
-    sync.call.session = kSessionA;
-    REQUIRE(cluster.call(sync).ok());
-    const auto doubtful = cluster.make(kSessionA, 2, "doubtful");
-    for (std::uint64_t start = 0; start < 2; ++start) {
-      cluster.cut_server_power();
-      REQUIRE(cluster.start_server().ok());
-      const bool is_lost = !cluster.lookup(kSessionA, "doubtful").ok();
-      was_lost = was_lost || is_lost;
-      was_kept = was_kept || !is_lost;
-      for (std::uint64_t i = 0; i < 10; ++i)
-        REQUIRE(cluster.make(kSessionA, 3 + start * 10 + i, std::to_string(start * 10 + i)).ok());
-      sync.index = kept.meta.index;
-      sync.epoch = kept.meta.epoch;
-      CHECK(cluster.call(sync).meta.code == ErrorCode::Ok);
-      sync.index = doubtful.meta.index;
-      sync.epoch = doubtful.meta.epoch;
-      CHECK(cluster.call(sync).meta.code == (is_lost ? ErrorCode::Stale : ErrorCode::Ok));
-    }
-  }
-  CHECK(was_lost);
-  CHECK(was_kept);
-}
-
-TEST_CASE("what was synced survives a power cut, and the rest is a prefix", "[mount]") {
-  const auto cluster = mounted_cluster();
-  REQUIRE(cluster);
-  for (std::uint64_t i = 1; i <= 20; ++i) REQUIRE(cluster->make(kSessionA, i, std::to_string(i)).ok());
-  protocol::SyncMetaRequest sync;
-  sync.call.session = kSessionA;
-  REQUIRE(cluster->call(sync).ok());
-  for (std::uint64_t i = 21; i <= 40; ++i) REQUIRE(cluster->make(kSessionA, i, std::to_string(i)).ok());
-  cluster->cut_server_power();
-  REQUIRE(cluster->start_server().ok());
-  bool gone = false;
-  for (std::uint64_t i = 1; i <= 40; ++i) {
-    const bool found = cluster->lookup(kSessionA, std::to_string(i)).ok();
-    if (i <= 20) CHECK(found);
-    CHECK_FALSE((gone && found));
-    gone = gone || !found;
-  }
-}
-
-TEST_CASE("changes are durable soon after, without being asked", "[mount]") {
-  const auto cluster = mounted_cluster();
-  REQUIRE(cluster);
-  const auto made = cluster->make(kSessionA, 1, "a");
-  REQUIRE(made.ok());
-  CHECK(made.meta.durable < made.meta.index);
-  cluster->world().run_for(50ms);
-  CHECK(cluster->lookup(kSessionA, "a").meta.durable >= made.meta.index);
-}
-
 TEST_CASE("a repeated change is answered as the first time", "[mount]") {
   const auto cluster = mounted_cluster();
   REQUIRE(cluster);

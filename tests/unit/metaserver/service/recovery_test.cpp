@@ -56,41 +56,29 @@ TEST_CASE("a metaserver that has no space for a checkpoint goes on, and loses no
   for (std::uint64_t i = 1; i <= 600; ++i) REQUIRE(cluster->lookup(kSessionA, std::to_string(i)).ok());
 }
 
-TEST_CASE("kills lose nothing and power cuts leave a prefix, at any moment", "[recovery]") {
+TEST_CASE("neither a kill nor a power cut loses a change that was answered, at any moment", "[recovery]") {
   for (std::uint64_t seed = 1; seed <= 12; ++seed) {
     CAPTURE(seed);
     const auto cluster = small_cluster(seed);
     REQUIRE(cluster);
     sim::SimRandom random(seed);
-    std::uint64_t made = 0;    // names 1 .. made are there
-    std::uint64_t synced = 0;  // of these, surely after a power cut
+    std::uint64_t made = 0;  // names 1 .. made are there
     std::uint64_t sequence = 0;
     for (int life = 0; life < 6; ++life) {
       const std::uint64_t count = random.between(1, 60);
       for (std::uint64_t i = 0; i < count; ++i) {
         ++made;
+        // A name has no slash, so this is refused. It is logged all the same.
         const auto answer = cluster->make(kSessionA, ++sequence, std::to_string(life) + "/" + std::to_string(made));
-        REQUIRE(answer.meta.code ==
-                ErrorCode::InvalidArgument);  // a name has no slash: refused, and logged all the same
-        const auto good = cluster->make(kSessionA, ++sequence, std::to_string(made));
-        REQUIRE(good.ok());
-        if (random.one_in(10)) {
-          protocol::SyncMetaRequest sync;
-          sync.call.session = kSessionA;
-          REQUIRE(cluster->call(sync).ok());
-          synced = made;
-        }
+        REQUIRE(answer.meta.code == ErrorCode::InvalidArgument);
+        REQUIRE(cluster->make(kSessionA, ++sequence, std::to_string(made)).ok());
       }
-      cluster->world().run_for(Duration(random.below(60'000'000)));
-      const bool power = random.one_in(2);
-      power ? cluster->cut_server_power() : cluster->kill_server();
+      if (random.one_in(2)) cluster->world().run_for(Duration(random.below(60'000'000)));
+      random.one_in(2) ? cluster->cut_server_power() : cluster->kill_server();
       REQUIRE(cluster->start_server().ok());
       std::uint64_t found = 0;
       while (cluster->lookup(kSessionA, std::to_string(found + 1)).ok()) ++found;
-      CHECK(found <= made);
-      CHECK(found >= (power ? synced : made));
-      for (std::uint64_t i = found + 1; i <= made; ++i) CHECK_FALSE(cluster->lookup(kSessionA, std::to_string(i)).ok());
-      made = synced = found;
+      REQUIRE(found == made);
       (void)cluster->renew(kSessionA);
     }
   }
@@ -139,7 +127,7 @@ TEST_CASE("a disk that cannot sync stops the server before anything more is prom
     if (operation == sim::DiskOperation::Sync) return Error{ErrorCode::Io, "the disk is broken"};
     return std::nullopt;
   });
-  (void)cluster->make(kSessionA, 1, "a");
+  CHECK_FALSE(cluster->make(kSessionA, 1, "a").ok());
   const Error why = sim::run(cluster->world(), cluster->server().failed());
   CHECK(why.message.find("the disk is broken") != std::string::npos);
   CHECK(cluster->make(kSessionA, 2, "b").meta.code == ErrorCode::Unavailable);
@@ -158,6 +146,40 @@ TEST_CASE("a full disk refuses changes and answers reads", "[recovery]") {
   CHECK(cluster->lookup(kSessionA, "1").ok());
   cluster->meta().disk().set_fault({});
   CHECK(cluster->make(kSessionA, sequence, std::to_string(sequence)).ok());
+}
+
+TEST_CASE("a disk that only the sync finds full refuses the later changes, and answers reads", "[recovery]") {
+  const auto cluster = mounted_cluster();
+  REQUIRE(cluster);
+  cluster->live(kSessionA, 2s);
+  cluster->meta().disk().set_fault([](sim::DiskOperation operation, const std::string& name) -> std::optional<Error> {
+    if (operation == sim::DiskOperation::Sync && name.starts_with("log/segment-"))
+      return Error{ErrorCode::NoSpace, "no space left"};
+    return std::nullopt;
+  });
+  protocol::MakeRequest request;
+  request.call = {.session = kSessionA, .sequence = 1, .answered_below = 0};
+  request.parent = kRootInode;
+  request.name = "logged";
+  request.mode = 0100644;
+  const auto first = cluster->begin(request);
+  cluster->world().run_for(100ms);
+  const auto repeated = cluster->begin(request);
+  CHECK(cluster->make(kSessionA, 2, "refused").meta.code == ErrorCode::NoSpace);
+  CHECK(cluster->lookup(kSessionA, "logged").meta.code == ErrorCode::NotFound);
+  cluster->live(kSessionA, 2s);
+  // This change is in the log and is going to happen, so no attempt of it may be refused.
+  REQUIRE_FALSE((first->has_value() || repeated->has_value()));
+
+  cluster->meta().disk().set_fault({});
+  REQUIRE(cluster->world().run_until([&] { return first->has_value() && repeated->has_value(); }, 5s));
+  REQUIRE(((*first)->ok() && (*repeated)->ok()));
+  CHECK((*repeated)->reply.inode == (*first)->reply.inode);
+  CHECK(cluster->make(kSessionA, 3, "later").ok());
+  cluster->cut_server_power();
+  REQUIRE(cluster->start_server().ok());
+  CHECK(cluster->lookup(kSessionA, "logged").ok());
+  CHECK(cluster->lookup(kSessionA, "refused").meta.code == ErrorCode::NotFound);
 }
 
 }  // namespace mendfs::metaserver

@@ -88,7 +88,7 @@ TEST_CASE("an fsync that is cancelled leaves the loss for the next one", "[clien
   for (FakeStore& store : mount.cluster.stores) store.write_refusal = Error{ErrorCode::NoSpace, "server 1 is full"};
   mount.write(file.handle, 0, pattern(4000, 1));
   mount.cluster.world.run_for(30s);
-  mount.cluster.metaserver().loop().set_paused(true);
+  for (FakeStore& store : mount.cluster.stores) store.hangs = true;
   {
     std::optional<Result<void>> result;
     Scope scope;
@@ -96,7 +96,7 @@ TEST_CASE("an fsync that is cancelled leaves the loss for the next one", "[clien
     mount.cluster.world.run_for(1s);
     REQUIRE_FALSE(result);
   }
-  mount.cluster.metaserver().loop().set_paused(false);
+  for (FakeStore& store : mount.cluster.stores) store.hangs = false;
   CHECK(mount.cluster.run(mount.filesystem->fsync(file.handle, false)).code() == ErrorCode::NoSpace);
   CHECK(mount.cluster.run(mount.filesystem->fsync(file.handle, false)).ok());
 }
@@ -177,62 +177,22 @@ TEST_CASE("an fsync finds nothing lost that came back while it waited for anothe
   CHECK(synced->ok());
 }
 
-TEST_CASE("an fsync says once that names or attributes were lost with the metaserver's power", "[client]") {
+TEST_CASE("an fsync asks the metaserver nothing about changes that it has answered", "[client]") {
   Mounted mount;
   const Opened file = mount.create("a");
   protocol::SetAttributesRequest mode;
   mode.inode = file.attributes.inode;
   mode.mode = 0600;
   REQUIRE(mount.cluster.run(mount.filesystem->set_attributes(mode)));
-  ++mount.cluster.names.epoch;
-  CHECK(mount.cluster.run(mount.filesystem->sync_directory(kRootInode)).code() == ErrorCode::Io);
-  CHECK(mount.cluster.run(mount.filesystem->sync_directory(kRootInode)).ok());
-  CHECK(mount.cluster.run(mount.filesystem->fsync(file.handle, false)).code() == ErrorCode::Io);
+  const std::uint32_t calls = mount.cluster.names.calls;
   CHECK(mount.cluster.run(mount.filesystem->fsync(file.handle, false)).ok());
-  // The fsync has spoken for one file only. Closed files may have lost their attributes too.
-  CHECK(mount.cluster.run(mount.filesystem->sync_all()).code() == ErrorCode::Io);
   CHECK(mount.cluster.run(mount.filesystem->sync_all()).ok());
+  CHECK(mount.cluster.names.calls == calls);
 }
 
-TEST_CASE("a cancelled fsync of a folder leaves a lost name for the next one", "[client]") {
-  Mounted mount;
-  FakeNamespace& names = mount.cluster.names;
-  mount.create("a");
-  ++names.epoch;
-  mount.create("b");
-  {
-    std::optional<Result<void>> synced;
-    Scope scope;
-    scope.spawn(sim::detail::keep_result(mount.filesystem->sync_directory(kRootInode), &synced));
-    REQUIRE(mount.cluster.world.run_until([&] { return names.durable == names.log_index; }, 1s));
-    REQUIRE_FALSE(synced);
-  }
-  CHECK(mount.cluster.run(mount.filesystem->sync_directory(kRootInode)).code() == ErrorCode::Io);
-  CHECK(mount.cluster.run(mount.filesystem->sync_directory(kRootInode)).ok());
-}
-
-TEST_CASE("sync_all says that a mode was lost which went with the size of a closed file", "[client]") {
+TEST_CASE("an fsync stores a time that waits for the report of the size", "[client]") {
   Mounted mount;
   const Opened file = mount.create("a");
-  REQUIRE(mount.cluster.run(mount.filesystem->sync_all()));
-  mount.write(file.handle, 0, pattern(4000, 1));
-  protocol::SetAttributesRequest mode;
-  mode.inode = file.attributes.inode;
-  mode.mode = 0600;
-  REQUIRE(mount.cluster.run(mount.filesystem->set_attributes(mode)));
-  mount.flush(file.handle);
-  mount.filesystem->release(file.handle);
-  // So long that the mount forgets the file.
-  mount.cluster.world.run_for(60s);
-  ++mount.cluster.names.epoch;
-  CHECK(mount.cluster.run(mount.filesystem->sync_all()).code() == ErrorCode::Io);
-  CHECK(mount.cluster.run(mount.filesystem->sync_all()).ok());
-}
-
-TEST_CASE("an fsync says that a time was lost which went with a report of the size", "[client]") {
-  Mounted mount;
-  const Opened file = mount.create("a");
-  REQUIRE(mount.cluster.run(mount.filesystem->sync_all()));
   mount.write(file.handle, 0, pattern(4000, 1));
   protocol::SetAttributesRequest times;
   times.inode = file.attributes.inode;
@@ -240,17 +200,8 @@ TEST_CASE("an fsync says that a time was lost which went with a report of the si
   REQUIRE(mount.cluster.run(mount.filesystem->set_attributes(times)));
   FakeNamespace& names = mount.cluster.names;
   REQUIRE(names.inodes.at(times.inode).mtime != 1234);
-  const bool is_reported_before = GENERATE(true, false);
-  if (is_reported_before) mount.flush(file.handle);
-
-  std::optional<Result<void>> synced;
-  Scope scope;
-  scope.spawn(sim::detail::keep_result(mount.filesystem->fsync(file.handle, false), &synced));
-  REQUIRE(mount.cluster.world.run_until([&] { return names.inodes.at(times.inode).mtime == 1234; }, 1s));
-  ++names.epoch;
-  REQUIRE(mount.cluster.world.run_until([&] { return synced.has_value(); }, 10s));
-  CHECK(synced->code() == ErrorCode::Io);
   CHECK(mount.cluster.run(mount.filesystem->fsync(file.handle, false)).ok());
+  CHECK(names.inodes.at(times.inode).mtime == 1234);
 }
 
 /// A file that is durable and then written again, so that times which are set go with its next report.
@@ -266,12 +217,6 @@ struct RewrittenFile {
     fill(request);
     REQUIRE(mount.cluster.run(mount.filesystem->set_attributes(request)));
   }
-  void set_mtime() {
-    set([](protocol::SetAttributesRequest& request) { request.mtime.emplace().time = 1234; });
-  }
-  void set_stores_hanging(bool hangs) {
-    for (FakeStore& store : mount.cluster.stores) store.hangs = hangs;
-  }
   Result<void> fsync() { return mount.cluster.run(mount.filesystem->fsync(file.handle, false)); }
   const Attributes& stored() const { return names.inodes.at(file.attributes.inode); }
 
@@ -279,54 +224,6 @@ struct RewrittenFile {
   FakeNamespace& names = mount.cluster.names;
   Opened file = mount.create("a");
 };
-
-TEST_CASE_METHOD(RewrittenFile, "an fsync says that a time was lost whose report it had to wait for", "[client]") {
-  set_stores_hanging(true);
-  set_mtime();
-  mount.cluster.metaserver().loop().set_paused(true);
-  mount.cluster.world.run_for(1500ms);
-  set_stores_hanging(false);
-  std::optional<Result<void>> synced;
-  Scope scope;
-  scope.spawn(sim::detail::keep_result(mount.filesystem->fsync(file.handle, false), &synced));
-  mount.cluster.world.run_for(3s);
-  mount.cluster.metaserver().loop().set_paused(false);
-  REQUIRE(mount.cluster.world.run_until([&] { return stored().mtime == 1234; }, 1s));
-  REQUIRE(stored().size == 0);
-  ++names.epoch;
-  REQUIRE(mount.cluster.world.run_until([&] { return synced.has_value(); }, 10s));
-  CHECK(synced->code() == ErrorCode::Io);
-  CHECK(fsync().ok());
-}
-
-TEST_CASE_METHOD(RewrittenFile, "a cancelled fsync leaves a lost time for the next one", "[client]") {
-  set_mtime();
-  mount.flush(file.handle);
-  ++names.epoch;
-  set_stores_hanging(true);
-  {
-    std::optional<Result<void>> synced;
-    Scope scope;
-    scope.spawn(sim::detail::keep_result(mount.filesystem->fsync(file.handle, false), &synced));
-    mount.cluster.world.run_for(1s);
-    REQUIRE_FALSE(synced);
-  }
-  set_stores_hanging(false);
-  CHECK(fsync().code() == ErrorCode::Io);
-  CHECK(fsync().ok());
-}
-
-TEST_CASE_METHOD(RewrittenFile, "a time that survived a restart does not hide a mode that was lost", "[client]") {
-  set_mtime();
-  mount.flush(file.handle);
-  names.kept_epochs.insert(names.epoch++);
-  set([](protocol::SetAttributesRequest& request) { request.mode = 0600; });
-  const bool is_kept = GENERATE(false, true);
-  if (is_kept) names.kept_epochs.insert(names.epoch);
-  ++names.epoch;
-  CHECK(fsync().code() == (is_kept ? ErrorCode::Ok : ErrorCode::Io));
-  CHECK(fsync().ok());
-}
 
 TEST_CASE_METHOD(RewrittenFile, "an fsync stores an atime that was set before a truncate", "[client]") {
   set([](protocol::SetAttributesRequest& request) { request.atime.emplace().time = 1234; });
@@ -347,7 +244,7 @@ TEST_CASE("fsync makes data and metadata durable, and asks nobody twice", "[clie
   mount.write(file.handle, 0, pattern(4000, 1));
   REQUIRE(mount.cluster.run(mount.filesystem->fsync(file.handle, false)));
   for (const FakeStore& store : mount.cluster.stores) CHECK(store.synced == store.position);
-  CHECK(mount.cluster.names.durable == mount.cluster.names.log_index);
+  CHECK(mount.cluster.names.inodes.at(file.attributes.inode).size == 4000);
   const std::uint32_t calls = mount.cluster.names.calls;
   REQUIRE(mount.cluster.run(mount.filesystem->fsync(file.handle, false)));
   CHECK(mount.cluster.names.calls == calls);
