@@ -95,11 +95,27 @@ Task<Result<Value>> tell_calls(const CallTable* calls) { co_return describe_call
 bool only_reads(const Method& method) {
   constexpr std::array<std::string_view, 9> kVerbs{".get",  ".list",   ".locate", ".paths",  ".readlink",
                                                    ".stat", ".status", ".verify", ".members"};
-  constexpr auto kNames = std::to_array<std::string_view>(
-      {"checkpoint.daily", "checkpoint.gone", "meta.conversion", "node.calls", "node.check", "node.conversion", "node.known_cuts", "node.known_ring",
-       "node.pass_on", "node.unmended", "ns.block_paths", "ns.damaged", "ns.damaged_trash", "ns.loss",
-       "surfstore.hasblocks", "surfstore.isCrashed", "surfstore.iscrashed", "surfstore.isLeader", "surfstore.isleader",
-       "surfstore.ping", "surfstore.tester_getversion"});
+  constexpr auto kNames = std::to_array<std::string_view>({"checkpoint.daily",
+                                                           "checkpoint.gone",
+                                                           "meta.conversion",
+                                                           "node.calls",
+                                                           "node.check",
+                                                           "node.conversion",
+                                                           "node.known_cuts",
+                                                           "node.known_ring",
+                                                           "node.pass_on",
+                                                           "node.unmended",
+                                                           "ns.block_paths",
+                                                           "ns.damaged",
+                                                           "ns.damaged_trash",
+                                                           "ns.loss",
+                                                           "surfstore.hasblocks",
+                                                           "surfstore.isCrashed",
+                                                           "surfstore.iscrashed",
+                                                           "surfstore.isLeader",
+                                                           "surfstore.isleader",
+                                                           "surfstore.ping",
+                                                           "surfstore.tester_getversion"});
   if (std::ranges::count(kNames, std::string_view(method.name)) > 0) return true;
   const auto is_its_verb = [&method](std::string_view verb) { return method.name.ends_with(verb); };
   return method.rights == Rights::Status || method.name.starts_with("system.") ||

@@ -43,8 +43,7 @@ std::string ConversionState::waits_for(const ConversionWaiver& waiver) const {
   if (is_restore_unaccepted)
     obstacles.emplace_back("the last restore is not accepted. Type `mend checkpoint accept`, or undo the restore");
   if (obstacles.empty()) return "";
-  return fmt::format("the conversion to format version {} waits: {}", oldest_level(),
-                     fmt::join(obstacles, ". Also, "));
+  return fmt::format("the conversion to format version {} waits: {}", oldest_level(), fmt::join(obstacles, ". Also, "));
 }
 
 }  // namespace mendfs::metaserver

@@ -52,9 +52,8 @@ class Conversion {
   bool is_waiting_ = false;
   ConversionWaiver waiver_;
   std::string checkpoint_trouble_;
-  /// Since this time the same metaservers have answered, so every running client has had a metaserver to call.
-  Time listening_since_{};
-  std::set<std::string> listeners_;
+  /// Since this time all metaservers have answered, so every running client has had a metaserver to call.
+  std::optional<Time> listening_since_;
 };
 
 }  // namespace mendfs::metaserver
