@@ -10,6 +10,7 @@
 #include "metaserver/namespace/records/state_keys.h"
 #include "metaserver/namespace/tables/dentries.h"
 #include "metaserver/namespace/tables/inodes.h"
+#include "metaserver/namespace/tables/old_logs.h"
 #include "metaserver/namespace/tables/pools.h"
 #include "metaserver/namespace/tables/ring_use.h"
 #include "metaserver/namespace/tables/rings.h"
@@ -376,10 +377,10 @@ Result<std::vector<PendingCuts>> Namespace::queued_files(char queue, InodeNumber
     std::vector<protocol::CutRecord> before;
     // Whoever still writes to a layer of the file must not get past its cut.
     if (!record.attributes.below.empty()) before = protocol::records_of(protocol::ref_of(record.attributes));
-    // A restore by an earlier release may have left the note of a top without its cuts. A later restore would take
-    // these for truncates.
+    // If the note of a restored top lacks its cuts, a later restore takes these for truncates.
     std::optional<protocol::FileRef>& news = record.layering.news;
-    if (news && news->owner != 0 && !news->below.empty() && news->cuts.number() == 0) {
+    if (old_logs::notes_top_without_cuts(level_) && news && news->owner != 0 && !news->below.empty() &&
+        news->cuts.number() == 0) {
       const Result<InodeRecord> owner = load_inode(state_, news->owner);
       if (owner.code() == ErrorCode::Busy) continue;
       if (owner.ok() && owner->attributes.data() == news->inode && owner->attributes.cuts.number() > 0 &&

@@ -52,6 +52,10 @@ constexpr bool recognises_copy_by_mode_alone(Level level) { return level < 18; }
 /// TakePlace queues no merge below the layers that it finds or makes.
 constexpr bool leaves_restored_layers_unqueued(Level level) { return level < 18; }
 
+/// A restore logs a file's new top before that top's cuts, so the queued note of the top lacks them. No command asks
+/// this. It matters when a restore reads the queues of a saved checkpoint that has this level.
+constexpr bool notes_top_without_cuts(Level level) { return level < 18; }
+
 // The rules of levels 16 and 17: sizes and times.
 
 /// A size that a truncate or a hole sets is not queued for the dataservers.
