@@ -44,7 +44,7 @@ Result<void> Census::check_ready() const {
   }
   // Until all mounts have called, one of them may be writing a file whose creation a restore has undone.
   MENDFS_TRY(const bool are_back, leading_.names.are_marks_back());
-  if (!are_back) return Error{ErrorCode::Unavailable, "not all mounts have called since the metaserver started"};
+  if (!are_back) return Error{ErrorCode::Unavailable, "not all mounts have called since the metadata was restored"};
   return {};
 }
 

@@ -55,7 +55,7 @@ Task<Result<protocol::CloneRequest>> CloneGate::prepare(protocol::CloneRequest r
   MENDFS_CO_TRY(const bool are_marks_back, leading_.names.are_marks_back());
   if (!are_marks_back) {
     rare_branch<"clone: a mount has not said yet what it writes">();
-    co_return Error{ErrorCode::Busy, "the metaserver has restarted, and a mount has not said yet what it writes"};
+    co_return Error{ErrorCode::Busy, "the metadata was restored, and a mount has not said yet what it writes"};
   }
 
   // The command is refused if the source is written from here on.

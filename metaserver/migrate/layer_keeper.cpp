@@ -110,7 +110,8 @@ Task<void> LayerKeeper::tidy(std::vector<TidyLayer> page) {
 Result<void> LayerKeeper::check_safe() {
   MENDFS_TRY_VOID(check_holders_answer(leading_.map));
   MENDFS_TRY(const bool are_marks_back, leading_.names.are_marks_back());
-  if (!are_marks_back) return Error{ErrorCode::Unavailable, "not all mounts have called since the metaserver started"};
+  if (!are_marks_back)
+    return Error{ErrorCode::Unavailable, "not all mounts have called since the metadata was restored"};
   return check_lapsed_fenced(sessions_);
 }
 

@@ -32,7 +32,7 @@ Task<Result<void>> Truncates::until_sizes_are_back(SessionId asking) {
     co_await leading_.feed.until_changed(deadline);
   }
   co_return Error{ErrorCode::Unavailable,
-                  "the metaserver has restarted, and another mount has not said yet what it had written"};
+                  "the metadata was restored, and another mount has not said yet what it had written"};
 }
 
 /// A change of size that cuts nothing off does not wait for the dataservers.

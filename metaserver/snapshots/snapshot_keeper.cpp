@@ -50,7 +50,7 @@ Task<Result<SnapshotId>> SnapshotKeeper::take(TakeSnapshot command) {
     if (are_marks_back) break;
     if (leading_.loop.now() >= deadline)
       co_return Error{ErrorCode::Busy,
-                      "the metaserver has restarted, and a mount has not said yet what it writes: try again soon"};
+                      "the metadata was restored, and a mount has not said yet what it writes: try again soon"};
     co_await leading_.feed.until_changed(deadline);
   }
   // The bytes of closed files are found in any case, but not their times.

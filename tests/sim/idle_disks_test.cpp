@@ -93,9 +93,13 @@ TEST_CASE_METHOD(IdleDisks, "old metadata is refused after a power cut that foll
   }
   SECTION("of a deletion") {
     filesystem->release(handle);
+    std::vector<store::Position> ends;
+    ends.reserve(cluster.slot_count());
+    for (Slot slot = 0; slot < cluster.slot_count(); ++slot) ends.push_back(cluster.store(slot)->position());
     remove("base");
-    const store::Position end = cluster.store(0)->position();
-    REQUIRE(world.run_until([&] { return cluster.store(0)->position() > end; }, 60s));
+    // A new leader begins once half of the dataservers answer, and those need not include the first one that wrote.
+    for (Slot slot = 0; slot < cluster.slot_count(); ++slot)
+      REQUIRE(world.run_until([&] { return cluster.store(slot)->position() > ends[slot]; }, 60s));
   }
   std::size_t written = 0;
   for (Slot slot = 0; slot < cluster.slot_count(); ++slot) {

@@ -153,7 +153,7 @@ TEST_CASE("a disk that only the sync finds full refuses the later changes, and a
   REQUIRE(cluster);
   cluster->live(kSessionA, 2s);
   cluster->meta().disk().set_fault([](sim::DiskOperation operation, const std::string& name) -> std::optional<Error> {
-    if (operation == sim::DiskOperation::Sync && name.starts_with("log/segment-"))
+    if (operation == sim::DiskOperation::Sync && name.starts_with("log/"))
       return Error{ErrorCode::NoSpace, "no space left"};
     return std::nullopt;
   });
