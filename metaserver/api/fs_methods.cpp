@@ -358,6 +358,12 @@ Task<Result<Outcome>> FsMethods::change(Request request) {
     Command::Body body = request;
     outcome = co_await leading_.submitter.submit(std::move(body));
   }
+  // An earlier attempt of this call may have taken the last room in the log while this attempt waited behind it.
+  if (outcome.code() == ErrorCode::NoSpace) {
+    MENDFS_CO_TRY(std::optional<Outcome> earlier, leading_.names.remembered(request.call));
+    may_be_cut = earlier.has_value();
+    if (earlier) outcome = std::move(*earlier);
+  }
   if (outcome.ok()) {
     const std::uint64_t as_of = outcome->index != 0 ? outcome->index : leading_.names.applied_index();
     co_await leading_.feed.until_seen(outcome->index, request.call.session, named_by(request));

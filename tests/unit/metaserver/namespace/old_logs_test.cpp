@@ -17,7 +17,10 @@ struct OldLog : InOriginalLayout<FolderFixture> {
     count_all();
     return level < changed_at;
   }
-  void expect_applied(Command::Body body) { REQUIRE(apply(std::move(body)).code == ErrorCode::Ok); }
+  void expect_applied(Command::Body body) {
+    const ErrorCode code = apply(std::move(body)).code;
+    REQUIRE(code == ErrorCode::Ok);
+  }
   InodeNumber trashed_file(InodeNumber parent, const std::string& name) {
     REQUIRE(set(parent, {.trash = kHour}) == ErrorCode::Ok);
     const InodeNumber inode = file_of(parent, name, 100);

@@ -52,7 +52,8 @@ void write_old_log(Cluster& cluster) {
       sim::run(cluster.world(), SegmentedLog::open(parts, SegmentedLog::Options()));
   REQUIRE(opened.ok());
   SegmentedLog& log = **opened;
-  REQUIRE(sim::run(cluster.world(), log.append(1, std::move(entries))).ok());
+  const Result<void> appended = sim::run(cluster.world(), log.append(1, std::move(entries)));
+  REQUIRE(appended.ok());
   REQUIRE(sim::run(cluster.world(), log.sync(log.accepted())).ok());
 }
 

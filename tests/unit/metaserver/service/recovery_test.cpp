@@ -182,4 +182,37 @@ TEST_CASE("a disk that only the sync finds full refuses the later changes, and a
   CHECK(cluster->lookup(kSessionA, "refused").meta.code == ErrorCode::NotFound);
 }
 
+TEST_CASE("a repeated call is not refused for space when its first attempt has filled the log", "[recovery]") {
+  const auto cluster = small_cluster(1);
+  REQUIRE(cluster);
+  const auto is_sync_refused = std::make_shared<bool>(false);
+  cluster->meta().disk().set_fault([is_sync_refused](sim::DiskOperation operation, const std::string& name) {
+    const bool is_log_sync = operation == sim::DiskOperation::Sync && name.starts_with("log/");
+    const bool is_refused = operation == sim::DiskOperation::Preallocate || (is_log_sync && *is_sync_refused);
+    return is_refused ? std::optional(Error{ErrorCode::NoSpace, "no space left"}) : std::nullopt;
+  });
+  // Each round logs two entries. With one of these two beginnings, the log's last entry is a first attempt.
+  std::uint64_t sequence = 1;
+  if (GENERATE(false, true)) REQUIRE(cluster->make(kSessionA, sequence++, "999").ok());
+  for (bool has_room = true; has_room; ++sequence) {
+    protocol::MakeRequest request;
+    request.call = {.session = kSessionA, .sequence = sequence, .answered_below = sequence};
+    request.parent = kRootInode;
+    request.name = std::to_string(100 + sequence);
+    request.mode = 0100644;
+    *is_sync_refused = true;
+    const auto first = cluster->begin(request);
+    cluster->world().run_for(100ms);
+    const auto repeated = cluster->begin(request);
+    cluster->world().run_for(100ms);
+    *is_sync_refused = false;
+    REQUIRE(cluster->world().run_until([&] { return first->has_value() && repeated->has_value(); }, 5s));
+    REQUIRE((*repeated)->meta.code == (*first)->meta.code);
+    has_room = (*first)->ok();
+    cluster->live(kSessionA, 1s);
+  }
+  CHECK(sequence > 10);
+  CHECK(cluster->make(kSessionA, sequence, "last").meta.code == ErrorCode::NoSpace);
+}
+
 }  // namespace mendfs::metaserver
