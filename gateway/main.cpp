@@ -66,6 +66,7 @@ int main(int argc, char** argv) {
   PosixLoop& loop = (*world)->loop();
   Logger& log = (*world)->log();
   options.gateway.client.client_name = client_name(options.gateway.address);
+  options.gateway.client.client_kind = answers::ClientKind::Gateway;
   // Their own threads, so that no download waits while a folder is sorted or a password is hashed.
   PosixThreads verifiers(loop, PosixThreads::default_count());
   options.gateway.client.verifiers = &verifiers;

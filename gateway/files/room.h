@@ -15,7 +15,7 @@ Task<Result<void>> check_room_for_file(Tree& tree, protocol::Attributes director
 /// Fails with OverQuota or CrossDevice if `from` cannot be moved to `to`, even after what is there has been deleted.
 Task<Result<void>> check_room_to_replace(Tree& tree, Path from, Path to);
 
-/// What cannot be measured, as while the files are first counted, has neither sums nor quotas.
+/// A folder that cannot be measured, because it is in a snapshot or has just been deleted, has neither sums nor quotas.
 Task<Result<protocol::FolderReply>> measure_folder(Tree& tree, InodeNumber folder);
 
 struct ByteQuota {

@@ -44,12 +44,13 @@ function verdict(status) {
 }
 
 function stored({ sums, verdict: told, lists = [] }) {
-  const files = sums ? plural(sums.files, "file") : "files are being counted";
+  if (!sums) return fact({ href: "#files" }, "Stored", "–", "not known");
+  const files = plural(sums.files, "file");
   const lacksCopies = lists.some((list) => list.complete.length < list.copies);
   const [level, text] = told?.unreadable_files > 0 ? ["bad", `${files}; ${count(told.unreadable_files)} cannot be read`]
     : lacksCopies ? ["warn", `${files}; copies are missing`]
-    : ["", sums ? `${files} in ${plural(sums.folders, "folder")}` : files];
-  return fact({ href: "#files", level }, "Stored", sums ? bytes(sums.bytes) : "–", text);
+    : ["", `${files} in ${plural(sums.folders, "folder")}`];
+  return fact({ href: "#files", level }, "Stored", bytes(sums.bytes), text);
 }
 
 function space({ space: told }) {
@@ -70,7 +71,7 @@ function trash({ trash: told = {}, time_ns: now }) {
 }
 
 function clients({ sessions = [], slots }) {
-  const mounts = sessions.filter((session) => String(session.client).includes(":/")).length;
+  const mounts = sessions.filter((session) => session.kind === "mount").length;
   const waiting = slots.reduce((sum, slot) => sum + (slot.writes_blocked ?? 0), 0);
   return fact({ href: "#clients", level: waiting > 0 ? "warn" : "" }, "Clients", count(sessions.length),
     waiting > 0 ? plural(waiting, "write waits", "writes wait") : `${plural(mounts, "mount")}, ${plural(sessions.length - mounts, "other")}`);

@@ -1,12 +1,25 @@
 // What kind of program has a session. Pure.
 #pragma once
 
-#include <string_view>
+#include <cstdint>
 
 namespace mendfs::answers {
 
-/// Gateways, `mend` and the metaserver have sessions too. Only the name of a mount has a path behind its host.
-/// gateway/web/overview.js decides in the same way.
-inline bool is_mount(std::string_view client_name) { return client_name.contains(":/"); }
+/// A client states its kind when it opens its session. The numbers are stored.
+enum class ClientKind : std::uint8_t {
+  Unstated,  // The session was opened below level 19.
+  Mount,
+  Gateway,
+  Tool,       // It is a command of `mend`, or any other client.
+  Migration,  // The leader migrates files through a session of its own.
+  kMax = Migration,
+};
+
+/// Returns the word that the status has for the kind. Scripts and the dashboard rely on these words.
+constexpr const char* kind_name(ClientKind kind) {
+  if (kind == ClientKind::Mount) return "mount";
+  if (kind == ClientKind::Gateway) return "gateway";
+  return kind == ClientKind::Migration ? "migration" : "tool";
+}
 
 }  // namespace mendfs::answers

@@ -156,12 +156,14 @@ struct Session {
   std::string session;
   std::string client;
   std::int64_t lease_ms = 0;
+  std::string kind = {};  // mount, gateway, tool or migration
 
   template <class V>
   void fields(V& v) {
     v("session", session);
     v("client", client);
     v("lease_ms", lease_ms);
+    v("kind", kind);
   }
 };
 

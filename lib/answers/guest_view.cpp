@@ -2,16 +2,15 @@
 
 #include <string>
 
-#include "answers/client_kind.h"
-
 namespace mendfs::answers {
 namespace {
 
 constexpr const char* kReasonIsHidden = "only administrators see the reason";
 
-/// The result still counts as the name of a mount for is_mount().
+/// A path in a client's name is private, whatever the kind of the client.
 void hide_mount_point(std::string& client) {
-  if (is_mount(client)) client = client.substr(0, client.find(":/") + 2).append(kHiddenName);
+  const std::size_t path = client.find(":/");
+  if (path != std::string::npos) client = client.substr(0, path + 2).append(kHiddenName);
 }
 
 /// Reasons quote arbitrary errors, so none is passed on. An empty reason has a meaning of its own and stays empty.

@@ -116,6 +116,7 @@ protocol::OpenSessionRequest Filesystem::Parts::opening() const {
   request.root_uid = options.root_uid;
   request.root_gid = options.root_gid;
   request.client_name = options.client_name;
+  request.client_kind = options.client_kind;
   return request;
 }
 

@@ -6,7 +6,6 @@
 #include <cmath>
 #include <vector>
 
-#include "answers/client_kind.h"
 #include "env/clock_sync.h"
 #include "mend/base/answer.h"
 #include "mend/cluster/host_text.h"
@@ -217,10 +216,8 @@ std::string describe(const std::string& metaserver, const answers::StatusReport&
   if (status.snapshots) lines += describe_held_space(*status.snapshots);
   if (status.snapshots && status.snapshots->received) lines += describe_received(*status.snapshots->received);
   if (status.upgrade) lines += describe_upgrade_briefly(*status.upgrade);
-  for (const answers::Session& session : status.sessions) {
-    const std::string& client = session.client;
-    lines += fmt::format("{:<12} {}\n", answers::is_mount(client) ? "mount" : "client", client);
-  }
+  for (const answers::Session& session : status.sessions)
+    lines += fmt::format("{:<12} {}\n", session.kind == "mount" ? "mount" : "client", session.client);
   return lines;
 }
 

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <set>
 
+#include "answers/client_kind.h"
 #include "metaserver/health/hosts.h"
 #include "metaserver/undo/trash_status.h"
 #include "protocol/common/timing.h"
@@ -154,8 +155,9 @@ Result<answers::ClusterStatus> AdminMethods::describe_ring() {
       out.lost_ranges.push_back(static_cast<std::uint32_t>(range.range));
   }
   for (const OpenSessionInfo& session : open)
-    out.sessions.push_back(
-        {to_string(session.session), session.client_name, milliseconds(sessions_.lease_left(session.session))});
+    out.sessions.push_back({to_string(session.session), session.client_name,
+                            milliseconds(sessions_.lease_left(session.session)),
+                            answers::kind_name(session.client_kind)});
   out.host_count = count_named(hosts);
   if (ring) out.lists = describe_lists(*ring);
   out.cluster = ring ? to_string(ring->cluster.cluster) : std::string();

@@ -51,8 +51,12 @@ Task<Result<OpenSessionRequest::Answer>> MountCalls::open(OpenSessionRequest req
   MENDFS_CO_TRY_VOID(check_release("this client", request.release, leading_.names.level()));
   if (request.level < leading_.names.level())
     co_return Error{ErrorCode::Unavailable, "the filesystem has a newer format version"};
-  MENDFS_CO_TRY_VOID(co_await sessions_.open(request.call.session, std::move(request.client_name), request.follows,
-                                             std::move(request.release)));
+  OpenSession command{.session = request.call.session,
+                      .client_name = std::move(request.client_name),
+                      .follows = request.follows,
+                      .release = std::move(request.release),
+                      .client_kind = request.client_kind};
+  MENDFS_CO_TRY_VOID(co_await sessions_.open(std::move(command)));
   MENDFS_CO_TRY(const std::optional<ClusterRecord> cluster, leading_.names.cluster());
   MENDFS_ASSERT(cluster.has_value());
   OpenSessionRequest::Answer answer;

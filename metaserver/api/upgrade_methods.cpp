@@ -29,12 +29,6 @@ std::size_t most_on_one_host(const std::vector<std::string>& hosts) {
   return most;
 }
 
-/// Goes by the names that fuseclient and gateway give themselves.
-const char* kind_of_client(const std::string& name) {
-  if (answers::is_mount(name)) return "mount";
-  return name.contains(":gateway on ") ? "gateway" : "client";
-}
-
 std::set<std::string> old_clients(const std::vector<Participant>& participants, Level level) {
   std::set<std::string> names;
   for (const Participant& one : participants)
@@ -45,7 +39,11 @@ std::set<std::string> old_clients(const std::vector<Participant>& participants, 
 }  // namespace
 
 Participant participant_of(const OpenSessionInfo& session) {
-  return {.kind = kind_of_client(session.client_name), .name = session.client_name, .release = session.release};
+  const answers::ClientKind kind = session.client_kind;
+  // upgrade.status calls every other program a client.
+  const bool is_named = kind == answers::ClientKind::Mount || kind == answers::ClientKind::Gateway;
+  return {
+      .kind = is_named ? answers::kind_name(kind) : "client", .name = session.client_name, .release = session.release};
 }
 
 answers::Program describe_participant(const Participant& one) {

@@ -16,29 +16,6 @@ constexpr std::size_t kCommandSizeMax = 1u << 20;
 /// While commands wait behind a sync, the submitter looks so often whether that sync has found the disk full.
 constexpr auto kFullLogLookEvery = std::chrono::milliseconds(200);
 
-/// Whether it changes what other sessions see at once: not who writes a file, nor when it was read.
-bool is_shown(const Command::Body& body) {
-  return !is_one_of<protocol::OpenRequest, protocol::UnmarkRequest, protocol::RecordReadsRequest>(body);
-}
-
-/// Whether it leaves the dataservers' records, the lists of holders and the fences alone. A kind that is not named here
-/// may not.
-bool is_of_files_or_sessions(const Command& command) {
-  if (const auto* pool = std::get_if<SetPool>(&command.body)) return pool->added.empty();
-  return call_of(command) != nullptr ||
-         is_one_of<AcknowledgeCuts, DeleteInode, ForgetInode, RecoverSize, OpenSession, CloseSession, EndLocks,
-                   UpdateVersion, KeepBytes, MakeCopy, MoveData, DropDeleted, TakeData, TakePlace, EndFollowing,
-                   CountInodes, ChangeUser, CountNames, SetFolder, DropTrash, RestoreTrash, RestoreVersion, ThawFile,
-                   SettleCopy, TidyLayer, EndMerge, TakeSnapshot, AdvanceSnapshot, SetSchedule, TrashOrphans, EndCensus,
-                   LogRunningTime, SetAudit, ChangeShare, HoldSnapshot>(command.body);
-}
-
-/// Whether it is a step of long work, which reads many records and may as well come a moment later.
-bool is_long_work(const Command::Body& body) {
-  if (const auto* advance = std::get_if<AdvanceSnapshot>(&body)) return advance->step == AdvanceSnapshot::Step::Free;
-  return is_one_of<DropTrash, RestoreTrash, CountNames>(body);
-}
-
 /// The inode whose attributes are in the reply, beside those that were touched; 0 for none.
 InodeNumber answered_inode(const Command::Body& body) {
   return std::visit(
@@ -83,7 +60,7 @@ Error Submitter::unavailable() const {
 
 Task<Result<Outcome>> Submitter::submit(Command::Body body) {
   // Once it is in the log, all later commands would wait for its reads.
-  if (is_long_work(body)) {
+  if (traits_of(body).has(Special::LoadsFirst)) {
     Command command{.time = loop_.wall_now(), .epoch = epoch_, .body = body};
     co_await member_.names().load_for(std::move(command));
   }
@@ -150,7 +127,7 @@ Submitter::Batch Submitter::take_batch() {
   const AtLevel of_state(std::max(member_.names().level(), kPromisedLevel));
   Batch batch;
   while (!queue_.empty() && batch.answers.size() < kBatchCountMax) {
-    if (since_of(queue_.front().body) > level_in_use()) {
+    if (traits_of(queue_.front().body).since > level_in_use()) {
       queue_.front().answer.set(Error{ErrorCode::NotSupported, "this works only after `mend upgrade finish`"});
       queue_.pop_front();
       continue;
@@ -200,11 +177,9 @@ Task<void> Submitter::propose(Batch batch) {
 
 /// While this metaserver leads, all commands come from here.
 void Submitter::on_applied(raft::EntryId entry, const Command& command, Outcome outcome) {
-  if (!is_of_files_or_sessions(command)) ++cluster_version_;
-  if (is_one_of<RestoreTrash, RestoreVersion, SetFolder, SetSchedule>(command.body)) {
-    last_reprieve_ = entry.index;
-    ++cluster_version_;
-  }
+  const Affects affects = traits_of(command.body).affects;
+  if (affects != Affects::Files) ++cluster_version_;
+  if (affects == Affects::Retention) last_reprieve_ = entry.index;
   if (entry.term != term_ || under_way_.empty()) return;  // another one leads
   tell_feed(entry.index, command, outcome);
   under_way_.front().set(std::move(outcome));
@@ -217,10 +192,9 @@ void Submitter::on_failed() { news_.notify_all(); }
 void Submitter::tell_feed(LogIndex index, const Command& command, const Outcome& outcome) {
   const protocol::CallHeader* call = call_of(command);
   const SessionId origin = call != nullptr ? call->session : SessionId{};
-  // Mounts are to hear of a new home, of what is restored, and of snapshots at once too.
-  const bool is_awaited =
-      !origin.is_zero() || is_one_of<ChangeUser, RestoreTrash, RestoreVersion, AdvanceSnapshot>(command.body);
-  feed_.add(index, origin, outcome.touched, is_awaited && is_shown(command.body));
+  // Nobody waits for a request that the metaserver has made itself.
+  const bool is_own_request = call != nullptr && origin.is_zero();
+  feed_.add(index, origin, outcome.touched, traits_of(command.body).announce == Announce::AtOnce && !is_own_request);
   const InodeNumber inode = answered_inode(command.body);
   if (call != nullptr && inode != 0) feed_.audience().tell(origin, inode, index);
 }

@@ -22,12 +22,6 @@ constexpr auto kLogLookEvery = std::chrono::milliseconds(1);
 /// ends.
 constexpr std::size_t kColdTriesMax = 2048;
 
-/// The others are also logged while nobody writes, and nobody misses them after a restore.
-bool is_worth_rescuing(const Command::Body& body) {
-  return !is_one_of<LogRunningTime, OpenSession, CloseSession, protocol::RecordReadsRequest, protocol::LockRequest,
-                    protocol::UnlockRequest>(body);
-}
-
 /// Nothing for an entry that is no command.
 Result<std::optional<std::pair<Command, Outcome>>> apply_entry(Namespace& names, LogIndex index,
                                                                const raft::Entry& entry, ColdReads* cold = nullptr) {
@@ -111,8 +105,8 @@ Task<void> Member::load() {
   co_await waiting_->reads.load();
   if (waiting_->command.empty()) co_return;
   Result<Command> command = decode_command(std::exchange(waiting_->command, {}));
-  // These may read thousands of records, and would begin anew for each.
-  if (command.ok() && is_one_of<DropTrash, protocol::ClaimLocksRequest, EndLocks, CloseSession>(command->body))
+  // Otherwise the command would begin anew for each record.
+  if (command.ok() && traits_of(command->body).has(Special::LoadsOnMiss))
     co_await names().load_for(std::move(*command));
 }
 
@@ -126,7 +120,7 @@ Result<void> Member::apply_one(LogIndex index, const raft::Entry& entry) {
   const Level level_before = names().level();
   MENDFS_TRY(auto applied, apply_entry(names(), index, entry, cold));
   bytes_since_save_ += entry.bytes.size();
-  tail_.add(index, entry, applied && is_worth_rescuing(applied->first.body));
+  tail_.add(index, entry, applied && !traits_of(applied->first.body).has(Special::NotRescued));
   use_level(names().level());
   // The state is saved soon, so that it shrinks, and a restart does not replay the deletions. A raised level is saved
   // too, so that an older release refuses the directory as soon as it opens the state.
@@ -135,7 +129,7 @@ Result<void> Member::apply_one(LogIndex index, const raft::Entry& entry) {
     MENDFS_TRY(const std::optional<ClusterRecord> cluster, names().cluster());
     is_raised = cluster.has_value();
   }
-  if (is_raised || (applied && is_one_of<EndCensus>(applied->first.body)))
+  if (is_raised || (applied && traits_of(applied->first.body).has(Special::SavesState)))
     bytes_since_save_ += options_.checkpoint_bytes;
   if (applied && listener_ != nullptr)
     listener_->on_applied({entry.term, index}, applied->first, std::move(applied->second));

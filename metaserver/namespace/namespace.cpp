@@ -81,16 +81,8 @@ void add_changed_trash(const State& state, std::vector<std::uint64_t>& ids) {
     ids.push_back(keys::big_endian_at(at->first, 1));
 }
 
-/// All others tell of bytes that are stored already, or take something away, or were checked by the leader.
-Quotas quotas_for(const Command::Body& body) {
-  if (const auto* set = std::get_if<SetAttributes>(&body); set != nullptr && set->cuts_writes) return Quotas::Ignored;
-  const bool is_asked_for = is_one_of<protocol::MakeRequest, protocol::RenameRequest, protocol::KnownRenameRequest,
-                                      SetAttributes, RestoreVersion, ChangeUser, protocol::CloneRequest>(body);
-  return is_asked_for ? Quotas::Obeyed : Quotas::Ignored;
-}
-
 Result<void> check_epoch(State& state, const Command& command) {
-  if (std::holds_alternative<StartEpoch>(command.body) || std::holds_alternative<BeginEpoch>(command.body)) return {};
+  if (traits_of(command.body).has(Special::BeginsEpoch)) return {};
   MENDFS_TRY(const Counters counters, load_counters(state));
   if (command.epoch != counters.epoch)
     return Error{ErrorCode::Unavailable, "another instance of the metaserver has taken over"};
@@ -100,7 +92,7 @@ Result<void> check_epoch(State& state, const Command& command) {
 Result<std::string> carry_out(Context& context, const Command::Body& command) {
   MENDFS_TRY(std::string reply, std::visit([&](const auto& body) { return apply_body(context, body); }, command));
   MENDFS_TRY_VOID(save_for_snapshots(context.state, context.level));
-  MENDFS_TRY_VOID(update_sums(context, quotas_for(command)));
+  MENDFS_TRY_VOID(update_sums(context, traits_of(command).quotas));
   return reply;
 }
 
@@ -140,7 +132,7 @@ Result<Outcome> Namespace::apply(std::uint64_t index, const Command& command, Co
   }
   if (!outcome.ok()) return outcome;
   applied_index_ = index;
-  if (is_one_of<BeginEpoch, RaiseLevel>(command.body)) {
+  if (traits_of(command.body).has(Special::SetsLevel)) {
     MENDFS_TRY(const Counters counters, load_counters(state_));
     level_ = counters.level;
   }
@@ -169,9 +161,9 @@ Result<Outcome> Namespace::apply_once(std::uint64_t index, const Command& comman
     if (const auto watcher = trash_watcher_.lock()) add_changed_trash(state_, *watcher);
     outcome.body = std::move(*body);
     outcome.index = index;
-    // Who writes a file is nobody's to cache, nor where it counts, nor whether the trash has it.
-    if (!is_one_of<protocol::UnmarkRequest, CountNames, DropTrash>(command.body)) {
-      MENDFS_TRY(outcome.touched, touched_by_command(state_, !is_one_of<TakePlace>(command.body)));
+    const CommandTraits traits = traits_of(command.body);
+    if (traits.announce != Announce::Never) {
+      MENDFS_TRY(outcome.touched, touched_by_command(state_, !traits.has(Special::OmitsLayers)));
     }
   } else {
     outcome = outcome_of(body.error());

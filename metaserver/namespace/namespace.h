@@ -23,6 +23,7 @@
 #include <string_view>
 #include <vector>
 
+#include "answers/client_kind.h"
 #include "base/error.h"
 #include "block/holders.h"
 #include "block/types.h"
@@ -78,6 +79,7 @@ struct OpenSessionInfo {
   SessionId session;
   std::string client_name;
   Release release = {};
+  answers::ClientKind client_kind = answers::ClientKind::Tool;  // It is never Unstated.
 };
 
 struct LeftOpenInfo {

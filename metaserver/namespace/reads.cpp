@@ -17,6 +17,18 @@
 #include "protocol/meta/mode.h"
 
 namespace mendfs::metaserver {
+namespace {
+
+/// A session that was opened below level 19 has no kind, but its name shows which program has opened it.
+answers::ClientKind kind_of_session(const SessionRecord& record) {
+  using answers::ClientKind;
+  if (record.client_kind != ClientKind::Unstated) return record.client_kind;
+  if (record.client_name.contains(":/")) return ClientKind::Mount;
+  if (record.client_name.contains(":gateway on ")) return ClientKind::Gateway;
+  return record.client_name.starts_with("the metaserver, which migrates") ? ClientKind::Migration : ClientKind::Tool;
+}
+
+}  // namespace
 
 Result<InodeRecord> Namespace::find(InodeNumber parent, const std::string& name) {
   MENDFS_TRY_VOID(check_name(name));
@@ -271,7 +283,8 @@ Result<std::vector<OpenSessionInfo>> Namespace::open_sessions() {
     if (!readable) return false;
     if (record->fence == 0) {
       const SessionId id{keys::big_endian_at(key, 1), keys::big_endian_at(key, 9)};
-      sessions.push_back({id, std::move(record->client_name), std::move(record->release)});
+      const answers::ClientKind kind = kind_of_session(*record);
+      sessions.push_back({id, std::move(record->client_name), std::move(record->release), kind});
     }
     return true;
   }));

@@ -7,6 +7,7 @@
 #include <fstream>
 #include <map>
 #include <set>
+#include <type_traits>
 #include <utility>
 
 #include "client/state/notes.h"
@@ -94,14 +95,15 @@ class KeptBytes {
     }
   }
 
-  /// A command of a level after the promise must say so, or it would be logged for members that cannot read it.
+  /// A command is kept under its tag. It must name its first level, or it would be logged for members that cannot read
+  /// it.
   template <class Kind>
-  void check_command(const std::string& name) {
+  void check_command() {
+    const metaserver::CommandTraits traits = metaserver::kTraitsOf<Kind>;
+    const std::string name = fmt::format("command-{}", int{traits.tag});
     check<Kind>(name);
-    INFO(name << " needs kSince");
-    if (!kept_[name].empty())
-      CHECK(std::max(metaserver::since_of<Kind>(), kPromisedLevel) ==
-            std::max(kept_[name].begin()->first, kPromisedLevel));
+    INFO("the level in the traits of " << name);
+    if (!kept_[name].empty()) CHECK(int{traits.since} == int{kept_[name].begin()->first});
   }
 
   /// A call is kept under the name or number that travels, so that cannot change either.
@@ -141,10 +143,9 @@ class KeptBytes {
   std::set<std::string> checked_;
 };
 
-template <std::size_t... kTags>
-void check_commands(KeptBytes& kept, std::index_sequence<kTags...> /*tags*/) {
-  (kept.check_command<std::variant_alternative_t<kTags, metaserver::Command::Kinds>>(fmt::format("command-{}", kTags)),
-   ...);
+template <class... Kinds>
+void check_commands(KeptBytes& kept, std::type_identity<std::variant<Kinds...>> /*kinds*/) {
+  (kept.check_command<Kinds>(), ...);
 }
 
 template <std::size_t... kTags>
@@ -154,7 +155,7 @@ void check_raft_messages(KeptBytes& kept, std::index_sequence<kTags...> /*tags*/
 
 void check_metaserver(KeptBytes& kept) {
   using namespace metaserver;
-  check_commands(kept, std::make_index_sequence<std::variant_size_v<Command::Kinds>>());
+  check_commands(kept, std::type_identity<Command::Kinds>());
   kept.check<AcceptedLoss>("AcceptedLoss");
   kept.check<CensusRecord>("CensusRecord");
   kept.check<ClusterRecord>("ClusterRecord");

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "answers/client_kind.h"
 #include "env/loop.h"
 #include "env/network.h"
 #include "env/threads.h"
@@ -25,7 +26,8 @@ struct Options {
   std::vector<Address> dataservers;
   std::uint32_t root_uid = 0;  // owner of the root directory if this mount creates the filesystem
   std::uint32_t root_gid = 0;
-  std::string client_name;  // The status shows it, and answers::is_mount() tells a mount by it.
+  std::string client_name;  // The status shows it.
+  answers::ClientKind client_kind = answers::ClientKind::Tool;
   /// A wait for a server ends with EIO after this time, and bytes queued for as long are dropped. Zero means no limit.
   Duration timeout{0};
   bool read_only = false;

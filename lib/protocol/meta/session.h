@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "answers/client_kind.h"
 #include "block/holders.h"
 #include "block/types.h"
 #include "protocol/common/fields.h"
@@ -66,8 +67,9 @@ struct OpenSessionRequest {
   std::vector<std::string> addresses;    // of the dataservers, empty: whatever the ring is
   std::uint32_t root_uid = 0;            // who owns the root directory, if this creates the filesystem
   std::uint32_t root_gid = 0;
-  std::string client_name;  // The status shows it, and answers::is_mount() tells a mount by it.
+  std::string client_name;  // The status shows it.
   Release release = own_release();
+  answers::ClientKind client_kind = answers::ClientKind::Tool;
   template <class V>
   void fields(V& v) {
     v("call", call);
@@ -78,6 +80,7 @@ struct OpenSessionRequest {
     v("root_gid", root_gid);
     v("client_name", client_name);
     v.since(17, "release", release);
+    v.since(19, "client_kind", client_kind);
   }
 };
 

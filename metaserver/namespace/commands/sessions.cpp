@@ -57,6 +57,7 @@ Body apply_body(Context& context, const OpenSession& command) {
   SessionRecord record;
   record.client_name = command.client_name;
   record.release = command.release;
+  record.client_kind = command.client_kind;
   MENDFS_TRY(const std::optional<SessionRecord> lapsed, find_session(context.state, command.follows));
   if (lapsed && lapsed->fence != 0) {
     record.answered_below = lapsed->answered_below;

@@ -6,6 +6,7 @@
 
 #include "block/types.h"
 #include "env/loop.h"
+#include "metaserver/namespace/records/command_traits.h"
 
 namespace mendfs::metaserver {
 
@@ -69,6 +70,7 @@ struct CensusRecord {
 
 /// Each of these becomes a file in the trash, in its folder "lost+found". Dataservers hear nothing of that.
 struct TrashOrphans {
+  static constexpr CommandTraits kTraits{73, 17, Affects::Files, Announce::Later, Quotas::Ignored, Special::None};
   static constexpr std::int64_t kHeld = INT64_MAX;
   struct Data {
     DataPlace place;
@@ -92,6 +94,7 @@ struct TrashOrphans {
 
 /// Ends a census, once all holders know which numbers it has found dead.
 struct EndCensus {
+  static constexpr CommandTraits kTraits{74, 17, Affects::Files, Announce::Later, Quotas::Ignored, Special::SavesState};
   CensusResult result;
   template <class V>
   void fields(V& v) {

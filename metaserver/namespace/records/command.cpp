@@ -1,5 +1,8 @@
 #include "metaserver/namespace/records/command.h"
 
+#include <algorithm>
+#include <array>
+#include <type_traits>
 #include <utility>
 
 namespace mendfs::metaserver {
@@ -8,13 +11,22 @@ namespace {
 
 constexpr std::uint8_t kCommandVersion = 1;
 using Tag = std::uint8_t;
-static_assert(std::variant_size_v<Command::Kinds> <= 256);
 
-/// Requires: there is a kind with this tag. It has its defaults.
 template <class... All>
-void become(std::variant<All...>& body, std::size_t tag) {
+constexpr std::array<Tag, sizeof...(All)> command_tags(std::type_identity<std::variant<All...>> /*kinds*/) {
+  return {kTraitsOf<All>.tag...};
+}
+
+/// The tags are in the order of Command::Kinds.
+constexpr auto kCommandTags = command_tags(std::type_identity<Command::Kinds>());
+static_assert(std::ranges::all_of(kCommandTags, [](Tag tag) { return std::ranges::count(kCommandTags, tag) == 1; }),
+              "two commands have the same tag, or a command has inherited the kTraits of its base");
+
+/// Gives `body` the kind at this place of the variant, with its defaults. That place must exist.
+template <class... All>
+void become(std::variant<All...>& body, std::size_t wanted) {
   std::size_t place = 0;
-  (void)((place++ == tag && (body.template emplace<All>(), true)) || ...);
+  (void)((place++ == wanted && (body.template emplace<All>(), true)) || ...);
 }
 
 }  // namespace
@@ -43,14 +55,20 @@ const protocol::CallHeader* call_of(const Command::Body& body) {
 
 const protocol::CallHeader* call_of(const Command& command) { return call_of(command.body); }
 
-Level since_of(const Command::Body& body) {
-  return std::visit([]<class Kind>(const Kind&) { return since_of<Kind>(); }, body);
+CommandTraits traits_of(const Command::Body& body) {
+  return std::visit(
+      []<class Kind>([[maybe_unused]] const Kind& kind) {
+        CommandTraits traits = kTraitsOf<Kind>;
+        if constexpr (requires { &Kind::adjust; }) kind.adjust(traits);
+        return traits;
+      },
+      body);
 }
 
 std::string encode(const Command& command) {
   Packer packer;
   packer.put(kCommandVersion);
-  packer.put(static_cast<Tag>(command.body.index()));
+  packer.put(traits_of(command.body).tag);
   packer.put(command.time);
   packer.put(command.epoch);
   std::visit([&](const auto& body) { packer.put(body); }, command.body);
@@ -68,9 +86,10 @@ Result<Command> decode_command(std::string_view bytes) {
   unpacker.get(command.epoch);
   if (unpacker.level() > newest_level()) return too_new("a command of the log", unpacker.level());
   if (!unpacker.ok()) return Error{ErrorCode::Malformed, "a command is cut short"};
-  if (version != kCommandVersion || tag >= std::variant_size_v<Command::Kinds>)
+  const auto place = static_cast<std::size_t>(std::ranges::find(kCommandTags, tag) - kCommandTags.begin());
+  if (version != kCommandVersion || place == kCommandTags.size())
     return Error{ErrorCode::Malformed, "a command was written by another version of the metaserver"};
-  become(command.body, tag);
+  become(command.body, place);
   std::visit([&](auto& body) { unpacker.get(body); }, command.body);
   if (!unpacker.finished()) return Error{ErrorCode::Malformed, "a command is cut short, too long or impossible"};
   return command;

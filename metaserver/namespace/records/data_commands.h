@@ -6,14 +6,15 @@
 #include <optional>
 #include <vector>
 
-#include "base/release.h"
 #include "block/types.h"
+#include "metaserver/namespace/records/command_traits.h"
 
 namespace mendfs::metaserver {
 
 /// Makes a file without a name, for the bytes of another one. It has the setting of this ring.
 /// The reply is its Attributes. Nobody deletes it while it is open.
 struct MakeCopy {
+  static constexpr CommandTraits kTraits{48, 16, Affects::Files, Announce::Later, Quotas::Ignored, Special::None};
   InodeNumber of = 0;
   RingNumber ring = 0;
   std::uint32_t stripe_blocks = 1;
@@ -27,7 +28,7 @@ struct MakeCopy {
 
 /// Sets Attributes::audit of a file. No time changes, so a backup does not take the file for changed.
 struct SetAudit {
-  static constexpr Level kSince = 18;
+  static constexpr CommandTraits kTraits{79, 18, Affects::Files, Announce::Later, Quotas::Ignored, Special::None};
   InodeNumber file = 0;
   bool audit = true;
   template <class V>
@@ -40,6 +41,7 @@ struct SetAudit {
 /// The file has the bytes of `copy` from now on. Its old ones are deleted, and `copy` with them. Stale: the file is not
 /// as it was when it was copied, or somebody may be changing it.
 struct MoveData {
+  static constexpr CommandTraits kTraits{49, 16, Affects::Files, Announce::Later, Quotas::Ignored, Special::None};
   InodeNumber inode = 0;
   InodeNumber copy = 0;
   std::uint64_t change = 0;  // of the file, before it was copied
@@ -53,6 +55,7 @@ struct MoveData {
 
 /// The file was cut or written since.
 struct TakeData {
+  static constexpr CommandTraits kTraits{40, 16, Affects::Files, Announce::Later, Quotas::Ignored, Special::None};
   InodeNumber inode = 0;
   CutList cuts;            // all that is known
   std::uint64_t size = 0;  // of what there is
@@ -69,6 +72,8 @@ struct TakeData {
 
 /// What the dataservers know better than this metadata, as TakeData: where the file's bytes are by now.
 struct TakePlace {
+  static constexpr CommandTraits kTraits{
+      50, 16, Affects::Files, Announce::Later, Quotas::Ignored, Special::OmitsLayers};
   InodeNumber inode = 0;
   DataPlace place;                // of its top. Number 0: it gets a new one
   std::vector<Layer> below = {};  // all its layers
@@ -90,6 +95,7 @@ struct TakePlace {
 
 /// All files below the folder are kept as it says now. Stale: it was set anew meanwhile.
 struct EndFollowing {
+  static constexpr CommandTraits kTraits{51, 16, Affects::Files, Announce::Later, Quotas::Ignored, Special::None};
   InodeNumber folder = 0;
   std::uint64_t since = 0;  // as in FollowingRecord
   template <class V>

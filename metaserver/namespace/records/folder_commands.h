@@ -8,12 +8,14 @@
 #include <string>
 #include <vector>
 
+#include "metaserver/namespace/records/command_traits.h"
 #include "metaserver/namespace/records/folder_records.h"
 
 namespace mendfs::metaserver {
 
 /// Adds up to `count_max` more names to the sums (CountedNames).
 struct CountNames {
+  static constexpr CommandTraits kTraits{60, 17, Affects::Files, Announce::Never, Quotas::Ignored, Special::LoadsFirst};
   std::uint32_t count_max = 0;
   template <class V>
   void fields(V& v) {
@@ -23,6 +25,7 @@ struct CountNames {
 
 /// Fails with Busy until all names are counted, and with InvalidArgument for a quota below what is used.
 struct SetFolder {
+  static constexpr CommandTraits kTraits{61, 17, Affects::Retention, Announce::Later, Quotas::Ignored, Special::None};
   InodeNumber folder = 0;
   protocol::FolderSettings settings;
   template <class V>
@@ -35,6 +38,8 @@ struct SetFolder {
 /// These entries go for good. Those that are gone are passed over, and so are directories that still have entries. The
 /// reply is the Amount that has gone.
 struct DropTrash {
+  static constexpr CommandTraits kTraits{
+      62, 17, Affects::Files, Announce::Never, Quotas::Ignored, Special::LoadsFirst | Special::LoadsOnMiss};
   std::vector<std::uint64_t> ids;
   std::optional<Shortage> shortage = {};  // it is before their time, and nobody has asked for it
   template <class V>
@@ -48,6 +53,8 @@ struct DropTrash {
 /// still take the inode for dead. A live directory of its name may take its place (commands/restore.h). No quota
 /// refuses this.
 struct RestoreTrash {
+  static constexpr CommandTraits kTraits{
+      63, 17, Affects::Retention, Announce::AtOnce, Quotas::Ignored, Special::LoadsFirst};
   struct Item {
     std::uint64_t id = 0;
     InodeNumber into = 0;
@@ -89,6 +96,7 @@ struct RestoreReply {
 
 /// The entry takes its name back, and what has the name now goes into the trash.
 struct RestoreVersion {
+  static constexpr CommandTraits kTraits{64, 17, Affects::Retention, Announce::AtOnce, Quotas::Obeyed, Special::None};
   std::uint64_t id = 0;
   InodeNumber into = 0;
   protocol::Actor by = {};

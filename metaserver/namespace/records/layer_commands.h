@@ -4,12 +4,14 @@
 #include <cstdint>
 
 #include "block/types.h"
+#include "metaserver/namespace/records/command_traits.h"
 
 namespace mendfs::metaserver {
 
 /// Before a frozen file is opened for writing: the layer below it is sealed, and its top may be written. A file
 /// whose bytes a snapshot has is frozen for that first.
 struct ThawFile {
+  static constexpr CommandTraits kTraits{65, 17, Affects::Files, Announce::Later, Quotas::Ignored, Special::None};
   InodeNumber inode = 0;
   template <class V>
   void fields(V& v) {
@@ -19,6 +21,7 @@ struct ThawFile {
 
 /// The bytes of a frozen copy of an open file are on all holders and change no more. This is its size.
 struct SettleCopy {
+  static constexpr CommandTraits kTraits{66, 17, Affects::Files, Announce::Later, Quotas::Ignored, Special::None};
   InodeNumber inode = 0;
   std::uint64_t size = 0;
   template <class V>
@@ -40,6 +43,7 @@ enum class LayerStep : std::uint8_t {
 
 /// Takes that step. It fails with Stale if another one is due by now. The reply to a Merge is the EndMerge for it.
 struct TidyLayer {
+  static constexpr CommandTraits kTraits{67, 17, Affects::Files, Announce::Later, Quotas::Ignored, Special::None};
   InodeNumber layer = 0;
   LayerStep step = LayerStep::Wait;
   template <class V>
@@ -52,6 +56,7 @@ struct TidyLayer {
 /// `lower` has all bytes of `upper`, durably. Each merge gives the lower layer a new inode number. So an earlier one
 /// can neither write to it nor end.
 struct EndMerge {
+  static constexpr CommandTraits kTraits{68, 17, Affects::Files, Announce::Later, Quotas::Ignored, Special::None};
   InodeNumber upper = 0;
   InodeNumber lower = 0;
   bool is_upwards = false;  // instead, `upper` has all that shows of `lower`

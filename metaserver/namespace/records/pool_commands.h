@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "block/types.h"
+#include "metaserver/namespace/records/command_traits.h"
 #include "metaserver/namespace/records/ring_record.h"
 
 namespace mendfs::metaserver {
@@ -26,6 +27,7 @@ struct NewRing {
 
 /// New files of this setting are made in these rings from now on. With none, the setting has no pool any more.
 struct SetPool {
+  static constexpr CommandTraits kTraits{56, 17, Affects::Cluster, Announce::Later, Quotas::Ignored, Special::None};
   Redundancy setting;
   std::vector<PoolRecord::Ring> kept;
   std::vector<NewRing> added;
@@ -35,11 +37,15 @@ struct SetPool {
     v("kept", kept);
     v("added", added);
   }
+  void adjust(CommandTraits& traits) const {
+    if (added.empty()) traits.affects = Affects::Files;
+  }
 };
 
 /// Nobody holds the ranges of these rings any more. All or none: Refused if one has a file or is in a pool, or if the
 /// inodes are not counted yet.
 struct EndRings {
+  static constexpr CommandTraits kTraits{57, 17, Affects::Cluster, Announce::Later, Quotas::Ignored, Special::None};
   std::vector<RingNumber> rings;
   template <class V>
   void fields(V& v) {
@@ -49,6 +55,7 @@ struct EndRings {
 
 /// Adds the next inodes to the counts of their rings (tables/ring_use.h).
 struct CountInodes {
+  static constexpr CommandTraits kTraits{58, 17, Affects::Files, Announce::Later, Quotas::Ignored, Special::None};
   std::uint32_t count_max = 0;
   template <class V>
   void fields(V& v) {

@@ -5,8 +5,8 @@
 #include <cstdint>
 #include <vector>
 
-#include "base/release.h"
 #include "env/loop.h"
+#include "metaserver/namespace/records/command_traits.h"
 
 namespace mendfs::metaserver {
 
@@ -51,7 +51,7 @@ struct RunningTime {
 
 /// This command logs for how long the filesystem has run. All that exists counts as made by then.
 struct LogRunningTime {
-  static constexpr Level kSince = 18;
+  static constexpr CommandTraits kTraits{76, 18, Affects::Files, Announce::Later, Quotas::Ignored, Special::NotRescued};
   std::int64_t ran = 0;
   template <class V>
   void fields(V& v) {

@@ -7,6 +7,7 @@
 
 #include "block/holders.h"
 #include "block/types.h"
+#include "metaserver/namespace/records/command_traits.h"
 #include "metaserver/namespace/records/pool_commands.h"
 #include "metaserver/namespace/records/ring_record.h"
 
@@ -27,6 +28,7 @@ struct NewSlot {
 
 /// Makes the cluster, its first ring and its root directory. Once.
 struct CreateCluster {
+  static constexpr CommandTraits kTraits{1, 16, Affects::Cluster, Announce::Later, Quotas::Ignored, Special::None};
   ClusterId cluster;
   std::uint64_t name_seed = 0;  // random: orders directories, so that nobody can choose names that collide
   std::vector<NewSlot> slots;
@@ -49,6 +51,7 @@ struct CreateCluster {
 /// A start of a dataserver asks for a term, above all of its slot before. The reply is a TermReply; a start that was
 /// granted one gets the same again.
 struct GrantTerm {
+  static constexpr CommandTraits kTraits{2, 16, Affects::Cluster, Announce::Later, Quotas::Ignored, Special::None};
   Slot slot = 0;
   Uuid start_id;
   template <class V>
@@ -68,6 +71,7 @@ struct TermReply {
 
 /// The dataserver has it in its superblock. Stale unless it is the slot's last granted term.
 struct ConfirmTerm {
+  static constexpr CommandTraits kTraits{3, 16, Affects::Cluster, Announce::Later, Quotas::Ignored, Special::None};
   Slot slot = 0;
   std::uint64_t term = 0;
   template <class V>
@@ -79,6 +83,7 @@ struct ConfirmTerm {
 
 /// This store is the slot's from now on: the one before, should it come back, is complete for nothing.
 struct ConfirmGeneration {
+  static constexpr CommandTraits kTraits{4, 16, Affects::Cluster, Announce::Later, Quotas::Ignored, Special::None};
   Slot slot = 0;
   Generation generation;
   template <class V>
@@ -90,6 +95,7 @@ struct ConfirmGeneration {
 
 /// Blocks of these ranges that nobody knows, of inodes made until now, are lost.
 struct DeclareLost {
+  static constexpr CommandTraits kTraits{5, 16, Affects::Cluster, Announce::Later, Quotas::Ignored, Special::None};
   std::vector<Range> ranges;
   template <class V>
   void fields(V& v) {
@@ -99,6 +105,7 @@ struct DeclareLost {
 
 /// The dataserver of this slot is at another address from now on.
 struct MoveSlot {
+  static constexpr CommandTraits kTraits{31, 16, Affects::Cluster, Announce::Later, Quotas::Ignored, Special::None};
   Slot slot = 0;
   std::string address;  // host:port, normalised
   template <class V>
@@ -110,6 +117,7 @@ struct MoveSlot {
 
 /// As CreateCluster, which is of an earlier version.
 struct MakeCluster : CreateCluster {
+  static constexpr CommandTraits kTraits{41, 16, Affects::Cluster, Announce::Later, Quotas::Ignored, Special::None};
   std::uint32_t write_min = kCopyCountDefault;
   std::vector<NewRing> pool = {};  // none: one ring of all slots
   template <class V>
@@ -122,6 +130,7 @@ struct MakeCluster : CreateCluster {
 
 /// Others hold these ranges from now on. All or none: Stale if a list has changed since it was looked at.
 struct SetHolders {
+  static constexpr CommandTraits kTraits{42, 16, Affects::Cluster, Announce::Later, Quotas::Ignored, Special::None};
   struct Change {
     Range range{};
     std::uint64_t seen = 0;     // number of the list that this was decided on
@@ -142,6 +151,7 @@ struct SetHolders {
 
 /// A dataserver joins. It holds nothing yet. The reply is a SlotReply.
 struct AddServer {
+  static constexpr CommandTraits kTraits{43, 16, Affects::Cluster, Announce::Later, Quotas::Ignored, Special::None};
   NewSlot server;
   template <class V>
   void fields(V& v) {
@@ -159,6 +169,7 @@ struct SlotReply {
 
 /// The ranges of a dataserver are to be given to others (LeavingRecord), or are not any more.
 struct SetLeaving {
+  static constexpr CommandTraits kTraits{44, 16, Affects::Cluster, Announce::Later, Quotas::Ignored, Special::None};
   Slot slot = 0;
   bool is_leaving = false;
   Slot heir = UINT32_MAX;
@@ -172,6 +183,7 @@ struct SetLeaving {
 
 /// The same for several dataservers: all or none.
 struct SetManyLeaving {
+  static constexpr CommandTraits kTraits{55, 17, Affects::Cluster, Announce::Later, Quotas::Ignored, Special::None};
   std::vector<SetLeaving> servers;
   template <class V>
   void fields(V& v) {
@@ -181,6 +193,7 @@ struct SetManyLeaving {
 
 /// A dataserver has said that it stands elsewhere.
 struct SetLocation {
+  static constexpr CommandTraits kTraits{54, 17, Affects::Cluster, Announce::Later, Quotas::Ignored, Special::None};
   Slot slot = 0;
   Location location;
   template <class V>
@@ -192,6 +205,7 @@ struct SetLocation {
 
 /// A dataserver that holds nothing leaves for good.
 struct RemoveServer {
+  static constexpr CommandTraits kTraits{45, 16, Affects::Cluster, Announce::Later, Quotas::Ignored, Special::None};
   Slot slot = 0;
   template <class V>
   void fields(V& v) {
@@ -201,6 +215,7 @@ struct RemoveServer {
 
 /// Rings that take new files are succeeded by rings of these dataservers. Only in logs of level 16.
 struct RenewRings {
+  static constexpr CommandTraits kTraits{46, 16, Affects::Cluster, Announce::Later, Quotas::Ignored, Special::None};
   std::vector<Slot> servers;
   template <class V>
   void fields(V& v) {
@@ -211,6 +226,7 @@ struct RenewRings {
 /// What is made in a directory from now on is kept like this. If there is no such ring, one is made of `servers`; since
 /// level 17 a SetPool comes first.
 struct SetRedundancy {
+  static constexpr CommandTraits kTraits{47, 16, Affects::Cluster, Announce::Later, Quotas::Ignored, Special::None};
   InodeNumber directory = 0;
   std::uint32_t block_size = kBlockSizeDefault;
   std::uint32_t copy_count = kCopyCountDefault;
@@ -232,6 +248,7 @@ struct SetRedundancy {
 
 /// No file or folder has more copies than this. Rings with more have only so many from now on.
 struct LimitCopies {
+  static constexpr CommandTraits kTraits{53, 16, Affects::Cluster, Announce::Later, Quotas::Ignored, Special::None};
   std::uint32_t copy_count = 0;
   template <class V>
   void fields(V& v) {
@@ -242,6 +259,7 @@ struct LimitCopies {
 /// What the dataservers know better than this metadata, as TakeData (data_commands.h): who holds what, and where they
 /// are.
 struct TakeRing {
+  static constexpr CommandTraits kTraits{52, 16, Affects::Cluster, Announce::Later, Quotas::Ignored, Special::None};
   struct Store {
     Slot slot = 0;
     Generation generation;  // of the store that was confirmed last

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "answers/client_kind.h"
 #include "base/error.h"
 #include "base/release.h"
 #include "block/types.h"
@@ -17,12 +18,14 @@ struct SessionRecord {
   std::uint64_t fence = 0;           // its number once it lapsed, 0 while it is open
   std::uint64_t answered_below = 0;  // replies below are forgotten, and their requests never applied again
   Release release = {};
+  answers::ClientKind client_kind = answers::ClientKind::Unstated;
   template <class V>
   void fields(V& v) {
     v("client_name", client_name);
     v("fence", fence);
     v("answered_below", answered_below);
     v.since(17, "release", release);
+    v.since(19, "client_kind", client_kind);
   }
 };
 

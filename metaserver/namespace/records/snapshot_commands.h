@@ -5,6 +5,7 @@
 #include <string>
 
 #include "base/release.h"
+#include "metaserver/namespace/records/command_traits.h"
 #include "metaserver/namespace/records/cover.h"
 #include "metaserver/namespace/records/hold.h"
 #include "protocol/meta/snapshot.h"
@@ -14,6 +15,7 @@ namespace mendfs::metaserver {
 /// The reply is the snapshot's ID. It fails with Exists if the folder has one of this name, and with TooManyLinks if
 /// there are too many.
 struct TakeSnapshot {
+  static constexpr CommandTraits kTraits{70, 17, Affects::Files, Announce::Later, Quotas::Ignored, Special::None};
   InodeNumber folder = 0;
   std::string name;
   bool is_scheduled = false;
@@ -28,6 +30,7 @@ struct TakeSnapshot {
 /// Brings a snapshot into its next SnapshotState. It fails with Stale if the snapshot is in another state than the step
 /// is for.
 struct AdvanceSnapshot {
+  static constexpr CommandTraits kTraits{71, 17, Affects::Files, Announce::AtOnce, Quotas::Ignored, Special::None};
   enum class Step : std::uint8_t {
     Show,
     Hide,  // also a pending one
@@ -45,11 +48,14 @@ struct AdvanceSnapshot {
     v("step", step);
     v.since(18, "ended", ended);
   }
+  void adjust(CommandTraits& traits) const {
+    if (step == Step::Free) traits.special = traits.special | Special::LoadsFirst;
+  }
 };
 
 /// Makes the hold of a snapshot longer, and never shorter. It fails with Stale unless the snapshot is shown.
 struct HoldSnapshot {
-  static constexpr Level kSince = 18;
+  static constexpr CommandTraits kTraits{81, 18, Affects::Files, Announce::Later, Quotas::Ignored, Special::None};
   SnapshotId id = 0;
   Hold hold = {};
   template <class V>
@@ -60,6 +66,7 @@ struct HoldSnapshot {
 };
 
 struct SetSchedule {
+  static constexpr CommandTraits kTraits{72, 17, Affects::Retention, Announce::Later, Quotas::Ignored, Special::None};
   InodeNumber folder = 0;
   protocol::Schedule schedule;
   template <class V>

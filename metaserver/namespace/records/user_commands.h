@@ -3,13 +3,14 @@
 
 #include <cstdint>
 
-#include "base/release.h"
+#include "metaserver/namespace/records/command_traits.h"
 #include "protocol/meta/users.h"
 
 namespace mendfs::metaserver {
 
 /// The reply is the user's record as it is now, or was last.
 struct ChangeUser {
+  static constexpr CommandTraits kTraits{59, 17, Affects::Files, Announce::AtOnce, Quotas::Obeyed, Special::None};
   enum class Change : std::uint8_t {
     Add,     // makes the home if it is missing. Uid 0, and no groups, stand for those of the home
     Rotate,  // only the name and the keys count
@@ -27,7 +28,7 @@ struct ChangeUser {
 
 /// The reply is the share's record as it is now, or was last.
 struct ChangeShare {
-  static constexpr Level kSince = 18;
+  static constexpr CommandTraits kTraits{80, 18, Affects::Files, Announce::Later, Quotas::Ignored, Special::None};
   /// Of the last two, only the ID counts.
   enum class Change : std::uint8_t { Add, Resume, Revoke, kMax = Revoke };
   Change change = Change::Add;

@@ -114,8 +114,8 @@ TEST_CASE("the page has a line for everything", "[mend]") {
   slot["blocked_ms"] = 5000;
   rpc::Struct status = status_with(slot);
   status["lost_ranges"] = rpc::Array{0, 2};
-  status["sessions"] = rpc::Array{rpc::Struct{{"client", rpc::Bytes{"box:12:/mnt/a\nb"}}},
-                                  rpc::Struct{{"client", "box:13:gateway on box:5000"}}};
+  status["sessions"] = rpc::Array{rpc::Struct{{"client", rpc::Bytes{"box:12:/mnt/a\nb"}}, {"kind", "mount"}},
+                                  rpc::Struct{{"client", "box:13:gateway on http://box:5000"}, {"kind", "gateway"}}};
   CHECK(describe("127.0.0.1:1111", read_status(status)) ==
         "All is well\n\n"
         "metaserver   127.0.0.1:1111        up, 1,234,567 inodes\n"
@@ -126,7 +126,7 @@ TEST_CASE("the page has a line for everything", "[mend]") {
         "             7 writes blocked on dataserver 2 for 5 s\n"
         "declared lost earlier: the placement groups 0, 2\n"
         "mount        box:12:/mnt/a?b\n"
-        "client       box:13:gateway on box:5000\n");
+        "client       box:13:gateway on http://box:5000\n");
 }
 
 TEST_CASE("the page names the folder and the unit of a dataserver", "[mend]") {

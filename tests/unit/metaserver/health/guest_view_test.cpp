@@ -2,7 +2,6 @@
 
 #include <catch2/catch.hpp>
 
-#include "answers/client_kind.h"
 #include "rpc/answer.h"
 #include "rpc/xml.h"
 
@@ -28,7 +27,7 @@ TEST_CASE("guests see no private name in health checks, reasons and mounts", "[g
   CHECK(verdict.headline == verdict.findings[0].title);
   CHECK(verdict.findings[1].title == "The job `snapshots` has waited for 5 s");
   CHECK(verdict.findings[2].title == "The disk of dataserver 1 (/disk/a) is slow");
-  CHECK(is_mount(status.sessions[0].client));
+  CHECK(status.sessions[0].client.starts_with("h1:7:/"));
   CHECK(status.sessions[1].client == "h1:8:gateway on 127.0.0.1:5000");
   CHECK(status.jobs->at(1).waits_for.empty());
 

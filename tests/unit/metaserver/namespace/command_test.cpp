@@ -13,7 +13,7 @@ protocol::LockRequest lock_request() {
   return request;
 }
 
-/// One of each alternative, with something in every field that has room for it.
+/// Returns one command of each kind, in the order of their tags, with something in every field that has room for it.
 std::vector<Command> one_of_each() {
   std::vector<Command::Body> bodies = {
       StartEpoch{},
@@ -101,7 +101,7 @@ std::vector<Command> one_of_each() {
   REQUIRE(bodies.size() == std::variant_size_v<Command::Kinds>);
   std::vector<Command> commands;
   for (Command::Body& body : bodies) {
-    REQUIRE(body.index() == commands.size());
+    REQUIRE(std::size_t{traits_of(body).tag} == commands.size());
     commands.push_back({-5, 7, std::move(body)});
   }
   return commands;
@@ -146,17 +146,33 @@ TEST_CASE("what is cut short, too long, or of another version is malformed", "[n
   }
 }
 
-TEST_CASE("only what clients ask has a call", "[namespace]") {
+TEST_CASE("only what clients ask has a call, and it leaves the cluster map alone", "[namespace]") {
+  std::vector<int> with_call;
   for (const Command& command : one_of_each()) {
-    const bool is_own =
-        command.body.index() < 13 || std::holds_alternative<BeginEpoch>(command.body) ||
-        std::holds_alternative<EndLocks>(command.body) || std::holds_alternative<MoveSlot>(command.body) ||
-        std::holds_alternative<UpdateVersion>(command.body) || std::holds_alternative<KeepBytes>(command.body) ||
-        std::holds_alternative<FenceSession>(command.body) ||
-        (command.body.index() >= Command::Body(AcceptLoss{}).index() &&
-         !is_one_of<protocol::CloneRequest>(command.body));
-    CHECK((call_of(command) != nullptr) == !is_own);
+    if (call_of(command) == nullptr) continue;
+    with_call.push_back(traits_of(command.body).tag);
+    CHECK(traits_of(command.body).affects == Affects::Files);
   }
+  CHECK(with_call == std::vector<int>{13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 25, 26, 27, 29, 30, 34, 36, 37, 69});
+}
+
+// A command that leaves out a trait does not compile.
+static_assert(!std::is_default_constructible_v<CommandTraits>);
+static_assert(!std::is_constructible_v<CommandTraits, std::uint8_t, Level, Affects, Announce, Quotas>);
+
+TEST_CASE("the fields of a command adjust its traits", "[namespace]") {
+  CHECK(traits_of(SetPool{}).affects == Affects::Files);
+  SetPool growing;
+  growing.added.emplace_back();
+  CHECK(traits_of(growing).affects == Affects::Cluster);
+
+  CHECK_FALSE(traits_of(AdvanceSnapshot{.id = 5, .step = AdvanceSnapshot::Step::Hide}).has(Special::LoadsFirst));
+  CHECK(traits_of(AdvanceSnapshot{.id = 5, .step = AdvanceSnapshot::Step::Free}).has(Special::LoadsFirst));
+
+  SetAttributes resize;
+  CHECK(traits_of(resize).quotas == Quotas::Obeyed);
+  resize.cuts_writes = true;
+  CHECK(traits_of(resize).quotas == Quotas::Ignored);
 }
 
 }  // namespace

@@ -108,6 +108,28 @@ TEST_CASE_METHOD(NamespaceFixture, "a session's replies take a bounded number of
     CHECK(names->remembered({kSession, sequence + i, sequence + 1})->has_value());
 }
 
+TEST_CASE_METHOD(NamespaceFixture, "a session's name decides its kind only if it has stated none", "[namespace]") {
+  using answers::ClientKind;
+  const SessionId session{7, 7};
+  const auto kind_of = [&](const char* name, ClientKind stated) {
+    REQUIRE(apply(OpenSession{.session = session, .client_name = name, .client_kind = stated}).code == ErrorCode::Ok);
+    std::string kind;
+    const std::vector<OpenSessionInfo> sessions = *names->open_sessions();
+    for (const OpenSessionInfo& one : sessions)
+      if (one.session == session) kind = answers::kind_name(one.client_kind);
+    REQUIRE(apply(CloseSession{session}).code == ErrorCode::Ok);
+    return kind;
+  };
+  CHECK(kind_of("h:1:gateway on http://h:5000", ClientKind::Gateway) == "gateway");
+  CHECK(kind_of("mend mirror h:/a", ClientKind::Tool) == "tool");
+  CHECK(kind_of("laptop", ClientKind::Mount) == "mount");
+
+  CHECK(kind_of("h:1:/mnt", ClientKind::Unstated) == "mount");
+  CHECK(kind_of("h:1:gateway on h:5000", ClientKind::Unstated) == "gateway");
+  CHECK(kind_of("the metaserver, which migrates files", ClientKind::Unstated) == "migration");
+  CHECK(kind_of("mend init", ClientKind::Unstated) == "tool");
+}
+
 TEST_CASE_METHOD(NamespaceFixture, "unknown, closed and fenced sessions change nothing", "[namespace]") {
   CHECK(code(make_request(kRootInode, "a", S_IFREG), SessionId{5, 5}) == ErrorCode::Refused);
   CHECK_FALSE(*names->is_open({5, 5}));

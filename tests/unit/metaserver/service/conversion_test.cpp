@@ -83,7 +83,8 @@ TEST_CASE("a log of level 16 is counted after the commit point, and before the l
   REQUIRE(early.has_value());
   const auto waiting = rpc::from_answer<answers::ClusterStatus>(*early);
   REQUIRE(waiting.ok());
-  CHECK(waiting->sessions.size() == 1);
+  REQUIRE(waiting->sessions.size() == 1);
+  CHECK(waiting->sessions[0].kind == "mount");
   CHECK_FALSE(waiting->sums.has_value());
 
   const Result<answers::ClusterStatus> serving = sim::run(cluster.world(), cluster.server().status());

@@ -160,6 +160,21 @@ TEST_CASE("an unlinked file is kept for a session that lapsed with it open, unti
   CHECK(has_deletion(cluster->node(0), open));
 }
 
+TEST_CASE("the status has the kind that a client has stated, whatever its name", "[sessions]") {
+  const auto cluster = mounted_cluster();
+  protocol::OpenSessionRequest request;
+  request.call.session = {3, 3};
+  request.client_name = "h:1:/mnt";
+  request.client_kind = answers::ClientKind::Gateway;
+  REQUIRE(cluster->call(request).ok());
+  const Result<answers::ClusterStatus> status = sim::run(cluster->world(), cluster->server().status());
+  REQUIRE(status.ok());
+  std::string kind;
+  for (const answers::Session& session : status->sessions)
+    if (session.client == request.client_name) kind = session.kind;
+  CHECK(kind == "gateway");
+}
+
 TEST_CASE("a session that lapses before its client has heard of it leaves what it was to go on with", "[sessions]") {
   const NoTrash no_trash;
   const auto cluster = mounted_cluster();
