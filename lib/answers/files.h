@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "block/inherited_settings.h"
 #include "block/types.h"
 
 namespace mendfs::answers {
@@ -114,7 +115,7 @@ struct Redundancy {
   std::uint32_t write_min = 0;
   std::uint32_t block_size = 0;
   std::uint32_t stripe_size = 0;
-  bool audit = true;
+  InheritedSettings inherited;
   std::string survives;
   std::string warning;
   std::uint64_t following = 0;  // how many folders are still being migrated
@@ -126,7 +127,7 @@ struct Redundancy {
     v("write_min", write_min);
     v("block_size", block_size);
     v("stripe_size", stripe_size);
-    v("audit", audit);
+    v.flat(inherited);
     v("survives", survives);
     v("warning", warning);
     v("following", following);

@@ -6,6 +6,8 @@
 #include <string>
 #include <vector>
 
+#include "block/inherited_settings.h"
+
 namespace mendfs::answers {
 
 struct SnapshotCounts {
@@ -25,12 +27,12 @@ struct SnapshotCounts {
 
 struct OwnSettings {
   std::string path;
-  // These five are in effect in the folder, whether it has inherited them or not.
+  // These are in effect in the folder, whether it has inherited them or not.
   std::uint32_t copies = 0;
   std::uint32_t write_min = 0;
   std::uint32_t block_size = 0;
   std::uint32_t stripe_size = 0;
-  bool audit = true;
+  InheritedSettings inherited;
   // These are set only if the folder itself has them.
   std::optional<std::uint64_t> quota_bytes;
   std::optional<std::uint64_t> quota_files;
@@ -44,7 +46,7 @@ struct OwnSettings {
     v("write_min", write_min);
     v("block_size", block_size);
     v("stripe_size", stripe_size);
-    v("audit", audit);
+    v.flat(inherited);
     v("quota_bytes", quota_bytes);
     v("quota_files", quota_files);
     v("trash_seconds", trash_seconds);

@@ -1,5 +1,6 @@
 // `mend set`: how many copies there are of what is in a folder, its quota and its trash.
-#include <fmt/core.h>
+#include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <bit>
@@ -7,12 +8,14 @@
 #include <memory>
 #include <tuple>
 #include <utility>
+#include <vector>
 
 #include "answers/cluster_status.h"
 #include "answers/files.h"
 #include "answers/folder_settings.h"
 #include "base/byte_size.h"
 #include "base/text.h"
+#include "block/inherited_settings.h"
 #include "cli/quantities.h"
 #include "cli/redundancy.h"
 #include "mend/base/answer.h"
@@ -41,7 +44,7 @@ struct SetOptions {
   std::string path_in_mount;  // as it was typed, if that mount is to say who may set a quota or a trash
   cli::Redundancy wanted;
   std::optional<std::uint32_t> stripe_size;
-  std::optional<bool> audit;
+  SettingValues inherited;
   protocol::FolderSettings settings;
   bool as_json = false;
   bool lists = false;
@@ -68,11 +71,6 @@ Result<std::uint32_t> parse_stripe(std::string_view text) {
   return Error{ErrorCode::InvalidArgument, "the stripe is 512, 1K, 2K, 4K, ... up to 64M"};
 }
 
-Result<bool> parse_on_or_off(std::string_view text) {
-  if (text == "on" || text == "off") return text == "on";
-  return Error{ErrorCode::InvalidArgument, fmt::format("'{}' is neither on nor off", as_one_line(text))};
-}
-
 template <class T>
 CLI::Option* add_setting(CLI::App& app, const std::string& name, std::optional<T>& target,
                          Result<T> (*parse)(std::string_view), const std::string& description) {
@@ -84,6 +82,42 @@ CLI::Option* add_setting(CLI::App& app, const std::string& name, std::optional<T
       .add_option_function<std::string>(
           name, [&target, parse](const std::string& text) { target = *parse(text); }, description)
       ->check(CLI::Validator(check, ""));
+}
+
+std::string option_of_setting(const SettingRow& row) {
+  std::string option = std::string("--") + row.name;
+  std::ranges::replace(option, '_', '-');
+  return option;
+}
+
+void add_inherited_setting(CLI::App& app, const SettingRow& row, SettingValues& target) {
+  std::vector<std::string> words;
+  words.reserve(row.choices.size());
+  for (const SettingChoice& choice : row.choices) words.emplace_back(choice.word);
+  const auto check = [words](const std::string& text) {
+    if (std::ranges::contains(words, text)) return std::string();
+    return fmt::format("'{}' is neither {}", as_one_line(text), fmt::join(words, " nor "));
+  };
+  const auto take = [&target, row](const std::string& text) {
+    for (const SettingChoice& choice : row.choices)
+      if (text == choice.word) target[row.name] = choice.number;
+  };
+  app.add_option_function<std::string>(option_of_setting(row), take, row.help)
+      ->check(CLI::Validator(check, ""))
+      ->type_name(fmt::format("{}", fmt::join(words, "|")));
+}
+
+/// Returns a text such as "audit off" for each setting. A value that only a newer server knows is shown as a number.
+std::vector<std::string> describe_inherited(const InheritedSettings& settings, bool explains) {
+  std::vector<std::string> texts;
+  for (const SettingRow& row : InheritedSettings::rows()) {
+    const std::uint64_t number = settings.values().at(row.name);
+    std::string value = std::to_string(number);
+    for (const SettingChoice& choice : row.choices)
+      if (choice.number == number) value = explains ? fmt::format("{}: {}", choice.word, choice.meaning) : choice.word;
+    texts.push_back(fmt::format("{} {}", option_of_setting(row).substr(2), value));
+  }
+  return texts;
 }
 
 /// A user without the cluster key can ask only through a mount.
@@ -165,7 +199,7 @@ std::string describe_migration(const answers::Redundancy& before, const answers:
 Task<Outcome> set_redundancy(Servers* servers, SetOptions options) {
   const cli::Redundancy& wanted = options.wanted;
   const bool migrates = wanted.copies || wanted.write_min || wanted.block_size || options.stripe_size;
-  const bool sets_storage = migrates || options.audit;
+  const bool sets_storage = migrates || !options.inherited.empty();
   if (sets_storage || options.settings.quota_bytes || options.settings.quota_files) {
     const Result<void> fits = co_await check_quota_and_trash(servers, options);
     if (!fits.ok()) co_return complain(fits.error());
@@ -178,8 +212,8 @@ Task<Outcome> set_redundancy(Servers* servers, SetOptions options) {
   }
   std::vector<rpc::Value> parameters{options.path, wanted.copies.value_or(0), wanted.write_min.value_or(0),
                                      wanted.block_size.value_or(0)};
-  if (options.stripe_size || options.audit) parameters.emplace_back(options.stripe_size.value_or(0));
-  if (options.audit) parameters.emplace_back(*options.audit);
+  if (options.stripe_size || !options.inherited.empty()) parameters.emplace_back(options.stripe_size.value_or(0));
+  if (!options.inherited.empty()) parameters.push_back(rpc::to_value(options.inherited));
   const auto answer = co_await servers->change("ns.set_redundancy", std::move(parameters));
   const auto kept = rpc::printable_answer<answers::Redundancy>(answer);
   if (!kept.ok()) co_return complain(about(options.path, kept.error()));
@@ -198,13 +232,13 @@ Task<Outcome> set_redundancy(Servers* servers, SetOptions options) {
   }
   std::string lines = fmt::format("{}: copies {}, write-min {}, block size {}: {}\n", options.path, kept->copies,
                                   kept->write_min, size_text(kept->block_size), kept->survives);
-  lines += fmt::format("stripe {}, audit {}\n", size_text(kept->stripe_size),
-                       kept->audit ? "on: a read checks all copies" : "off: a read checks one copy, and the scrub all");
+  const std::vector<std::string> others = describe_inherited(kept->inherited, true);
+  lines += fmt::format("stripe {}, {}\n", size_text(kept->stripe_size), fmt::join(others, "\n"));
   if (folder) lines += describe_settings(*folder) + describe_retention(*folder, options.settings.trash.has_value());
   if (!trash_warning.empty()) lines += "warning: " + trash_warning + "\n";
   if (options.settings.quota_bytes == 0U) lines += "quota: off for bytes\n";
   if (options.settings.quota_files == 0U) lines += "quota: off for files and folders\n";
-  // A new audit setting is passed on to subfolders as a migration is, but rewrites no file.
+  // A setting such as the audit is passed on to subfolders as a migration is, but rewrites no file.
   const std::uint64_t following = sets_storage ? before->following : kept->following;
   if (migrates)
     lines += describe_migration(*before, *kept);
@@ -218,9 +252,10 @@ Task<Outcome> set_redundancy(Servers* servers, SetOptions options) {
 
 std::string describe_own_settings(const answers::OwnSettings& own) {
   const auto span_text = [](std::int64_t seconds) { return time_span_text(seconds * 1'000'000'000); };
+  const std::vector<std::string> others = describe_inherited(own.inherited, false);
   std::string line =
-      fmt::format("{}: copies {}, write-min {}, block size {}, stripe {}, audit {}", as_one_line(own.path), own.copies,
-                  own.write_min, size_text(own.block_size), size_text(own.stripe_size), own.audit ? "on" : "off");
+      fmt::format("{}: copies {}, write-min {}, block size {}, stripe {}, {}", as_one_line(own.path), own.copies,
+                  own.write_min, size_text(own.block_size), size_text(own.stripe_size), fmt::join(others, ", "));
   if (own.quota_bytes) line += ", quota " + bytes_text(*own.quota_bytes);
   if (own.quota_files) line += ", quota " + count_of(*own.quota_files, "file", "files");
   if (own.trash_seconds) line += ", trash " + (*own.trash_seconds == 0 ? "off" : span_text(*own.trash_seconds));
@@ -280,10 +315,7 @@ void add_set(CLI::App& group, Choice& choice) {
               "How many consecutive bytes of a file go to one dataserver: a power of two from one block up to 64M. It "
               "is 4M in an installed cluster, which suits hard disks, and one block in the original layout")
       ->type_name("SIZE");
-  add_setting(app, "--audit", options->audit, &parse_on_or_off,
-              "The read audit: whether each read also verifies the other copies. With off, the scrub verifies them, "
-              "which saves disk time. It is off in an installed cluster, and on in the original layout")
-      ->type_name("on|off");
+  for (const SettingRow& row : InheritedSettings::rows()) add_inherited_setting(app, row, options->inherited);
   protocol::FolderSettings& settings = options->settings;
   add_setting(app, "--trash", settings.trash, &parse_retention,
               "How long deleted and replaced files are kept, unless their space is needed: a duration such as 7d, off, "
@@ -298,8 +330,9 @@ void add_set(CLI::App& group, Choice& choice) {
   CLI::Option* list = app.add_flag("--list", options->lists,
                                    "List the folders with settings of their own: all, or those at and below PATH");
   for (const char* setting :
-       {"--copies", "--write-min", "--block-size", "--stripe", "--audit", "--trash", "--quota", "--quota-files"})
+       {"--copies", "--write-min", "--block-size", "--stripe", "--trash", "--quota", "--quota-files"})
     list->excludes(setting);
+  for (const SettingRow& row : InheritedSettings::rows()) list->excludes(option_of_setting(row));
   app.add_flag("--json", options->as_json, "Print JSON");
   add_path(app, "path", options->path, "The folder: a path in a mount, or /folder from the root of the filesystem",
            choice)

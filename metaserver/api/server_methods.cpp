@@ -18,6 +18,26 @@ Result<Slot> slot_in(const std::vector<rpc::Value>& parameters) {
   return static_cast<Slot>(std::min<std::uint64_t>(slot, UINT32_MAX));
 }
 
+/// Takes a struct of settings by name, each a number or a boolean. A boolean without a struct is the audit.
+Result<SettingValues> setting_values_in(const rpc::Value& parameter) {
+  rpc::Struct members;
+  if (const rpc::Struct* named = parameter.get<rpc::Struct>()) {
+    members = *named;
+  } else {
+    if (parameter.get<bool>() == nullptr) return Error{ErrorCode::InvalidArgument, "audit is true or false"};
+    members.emplace("audit", parameter);
+  }
+  SettingValues values;
+  for (const auto& [name, value] : members) {
+    const bool* const flag = value.get<bool>();
+    const Result<std::uint64_t> number = rpc::from_value<std::uint64_t>(value);
+    if (flag == nullptr && !number.ok())
+      return Error{ErrorCode::InvalidArgument, "each setting is a number, or true or false"};
+    values[name] = flag != nullptr ? static_cast<std::uint64_t>(*flag) : *number;
+  }
+  return values;
+}
+
 /// One slot, or a list of them. Ascending, and each once.
 Result<std::vector<Slot>> slots_in(const std::vector<rpc::Value>& parameters) {
   const rpc::Array* listed = parameters.empty() ? nullptr : parameters[0].get<rpc::Array>();
@@ -65,9 +85,9 @@ void ServerMethods::add_to(rpc::MethodTable& methods) {
       "which "
       "may be dead. Answers its number. Example: ring.replace_server(3, 'd7:2222') -> 5",
       &ServerMethods::replace_server);
-  add(methods, "ns.set_redundancy", "S:siii,S:6iii,S:siiii,S:6iiii,S:siiiib,S:6iiiib",
+  add(methods, "ns.set_redundancy", "S:siii,S:6iii,S:siiii,S:6iiii,S:siiiib,S:6iiiib,S:siiiiS,S:6iiiiS",
       "ns.set_redundancy(path, copies, write_min, block_size[, stripe_size[, audit]]): how files in this folder are "
-      "kept; 0 for a number: as it is. What is "
+      "kept; 0 for a number: as it is. In place of audit, a struct can name settings, such as {'audit': 0}. What is "
       "there already is migrated: 'following' folders have files that are still kept as before, and those in 'waiting' "
       "could not be migrated yet. Example: ns.set_redundancy('/thesis', 3, 2, 0) -> {'copies': 3, 'write_min': 2, "
       "'block_size': 512, 'survives': 'survives the loss of 2 hosts for reading, 1 for writing', 'warning': '', "
@@ -129,11 +149,10 @@ Task<Result<rpc::Value>> ServerMethods::set_redundancy(Parameters parameters) {
     if (stripe_size != 0) wanted.stripe_size = stripe_size;
   }
   if (parameters.size() > 5) {
-    const bool* const audit = parameters[5].get<bool>();
-    if (audit == nullptr) co_return Error{ErrorCode::InvalidArgument, "audit is true or false"};
-    wanted.audit = *audit;
+    MENDFS_CO_TRY(wanted.inherited, setting_values_in(parameters[5]));
   }
-  const bool is_question = copies == 0 && write_min == 0 && block_size == 0 && !wanted.stripe_size && !wanted.audit;
+  const bool is_question =
+      copies == 0 && write_min == 0 && block_size == 0 && !wanted.stripe_size && wanted.inherited.empty();
   MENDFS_CO_TRY(const protocol::Attributes found, leading_.names.resolve(path));
   Result<StorageSetting> redundancy = redundancy_.of(found.inode);
   if (!is_question) MENDFS_CO_TRY_VOID(leading_.read_only.check());
@@ -146,7 +165,7 @@ Task<Result<rpc::Value>> ServerMethods::set_redundancy(Parameters parameters) {
   out.write_min = redundancy->write_min;
   out.block_size = redundancy->block_size;
   out.stripe_size = static_cast<std::uint32_t>(redundancy->stripe_size());
-  out.audit = redundancy->audit;
+  out.inherited = redundancy->inherited;
   out.survives = protection.survives;
   out.warning = protection.warning;
   out.following = left.folder_count;

@@ -56,7 +56,7 @@ Result<std::uint32_t> copies_worth_a_search(Namespace& names) {
   return of_files < of_folders ? of_folders : 0;
 }
 
-/// The redundancy, the stripe and the audit are each inherited if the folder has them as its parent had `before`.
+/// The redundancy, the stripe and each other setting are inherited if the folder has them as its parent had `before`.
 RedundancyKeeper::Wanted inherited(const StorageSetting& own, const std::vector<StorageSetting>& before,
                                    const StorageSetting& parent) {
   RedundancyKeeper::Wanted wanted;
@@ -65,8 +65,12 @@ RedundancyKeeper::Wanted inherited(const StorageSetting& own, const std::vector<
   if (own.chosen_stripe() != parent.chosen_stripe() &&
       std::ranges::count(before, own.chosen_stripe(), &StorageSetting::chosen_stripe) > 0)
     wanted.stripe_size = std::max(parent.chosen_stripe(), wanted.block_size.value_or(own.block_size));
-  if (own.audit != parent.audit && std::ranges::count(before, own.audit, &StorageSetting::audit) > 0)
-    wanted.audit = parent.audit;
+  const SettingValues of_folder = own.inherited.values();
+  const SettingValues of_parent = parent.inherited.values();
+  for (const StorageSetting& old : before) {
+    for (const auto& [name, former] : old.inherited.values())
+      if (of_folder.at(name) == former && of_parent.at(name) != former) wanted.inherited[name] = of_parent.at(name);
+  }
   return wanted;
 }
 
@@ -276,13 +280,13 @@ Task<Result<void>> Follower::follow_as_folder(InodeNumber parent, InodeNumber fo
   MENDFS_CO_TRY(const StorageSetting wanted, redundancy_.of(parent));
   const RedundancyKeeper::Wanted as_parent = inherited(*present, before, wanted);
   // Setting a folder to the values that it has already would lower the files in it that have more copies.
-  const bool is_same = !as_parent.stripe_size && !as_parent.audit &&
+  const bool is_same = !as_parent.stripe_size && as_parent.inherited.empty() &&
                        static_cast<const Redundancy&>(*present) == static_cast<const Redundancy&>(wanted);
   const bool is_repeated =
       lowerings_.extent(parent) == Lowerings::Extent::Tree && !lowerings_.is_exempt(parent, folder);
   if (is_same && !is_repeated) co_return Result<void>();
   if (as_parent.copy_count && is_weaker(wanted, *present) && !may_weaken(parent, folder)) co_return Result<void>();
-  if (!as_parent.copy_count && !as_parent.stripe_size && !as_parent.audit) co_return Result<void>();
+  if (!as_parent.copy_count && !as_parent.stripe_size && as_parent.inherited.empty()) co_return Result<void>();
   const Lowerings::Inheritance from{parent, *present};
   MENDFS_CO_TRY_VOID(co_await redundancy_.set(folder, as_parent, from));
   co_return Result<void>();
@@ -377,13 +381,13 @@ Task<void> Follower::until_files_are_tried(InodeNumber folder) {
   while (folders_[folder].moving_count > 0) (void)co_await moved_.next();
 }
 
-/// Moves no bytes if only the audit differs.
+/// Moves no bytes if only the InheritedSettings differ.
 Task<Result<void>> Follower::give_setting(InodeNumber folder, InodeNumber inode, InodeNumber model) {
   MENDFS_CO_TRY(const protocol::Attributes file, leading_.names.attributes(inode));
   MENDFS_CO_TRY(const StorageSetting wanted, redundancy_.of(model));
   MENDFS_CO_TRY(StorageSetting present, redundancy_.of(inode));
-  if (std::exchange(present.audit, wanted.audit) != wanted.audit) {
-    Command::Body body = SetAudit{.file = inode, .audit = wanted.audit};
+  if (std::exchange(present.inherited, wanted.inherited) != wanted.inherited) {
+    Command::Body body = SetInherited{.file = inode, .inherited = wanted.inherited};
     MENDFS_CO_TRY_VOID(co_await leading_.commit(std::move(body)));
   }
   if (present != wanted) MENDFS_CO_TRY_VOID(co_await move(model, inode));

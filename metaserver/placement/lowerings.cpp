@@ -24,7 +24,7 @@ Result<StorageSetting> storage_setting_of(Namespace& names, InodeNumber inode) {
   if (!S_ISREG(attributes.mode) && !S_ISDIR(attributes.mode))
     return Error{ErrorCode::InvalidArgument, "only files and folders have copies"};
   MENDFS_TRY(const Redundancy redundancy, names.setting_of(attributes.layout));
-  return StorageSetting{redundancy, attributes.layout.stripe_blocks, attributes.audit};
+  return StorageSetting{redundancy, attributes.layout.stripe_blocks, attributes.inherited};
 }
 
 std::optional<FollowingRecord> Lowerings::record_of(InodeNumber folder) {
@@ -71,7 +71,7 @@ Task<Result<Outcome>> Lowerings::log_setting(InodeNumber folder, StorageSetting 
                                      .write_min = setting.write_min,
                                      .servers = {},
                                      .stripe_blocks = setting.stripe_blocks,
-                                     .audit = setting.audit};
+                                     .inherited = setting.inherited};
   co_return co_await leading_.submitter.submit(std::move(body));
 }
 

@@ -38,7 +38,7 @@ Result<std::optional<answers::OwnSettings>> own_settings_of(Namespace& names, In
   own.write_min = storage.write_min;
   own.block_size = storage.block_size;
   own.stripe_size = static_cast<std::uint32_t>(storage.stripe_size());
-  own.audit = storage.audit;
+  own.inherited = storage.inherited;
   if (folder.quota_bytes != 0) own.quota_bytes = folder.quota_bytes;
   if (folder.quota_files != 0) own.quota_files = folder.quota_files;
   if (folder.trash) own.trash_seconds = whole_seconds_of(*folder.trash);

@@ -13,7 +13,6 @@
 namespace mendfs::metaserver {
 namespace {
 
-using protocol::kAuditName;
 using protocol::kBlockSizeName;
 using protocol::kCopiesName;
 using protocol::kStripeSizeName;
@@ -43,12 +42,11 @@ Result<StorageSetting> check(const StorageSetting& present, const RedundancyKeep
   const std::uint64_t stripe_size = wanted.stripe_size.value_or(std::max(present.chosen_stripe(), block_size));
   if (!std::has_single_bit(stripe_size) || stripe_size < block_size || stripe_size > kStripeSizeMax)
     return wrong(fmt::format("the stripe is a power of two from the block size, {} bytes, up to 64M", block_size));
-  const std::uint64_t audit = wanted.audit.value_or(present.audit);
-  if (audit > 1) return wrong("the audit is 1 for on, or 0 for off");
+  MENDFS_TRY(const InheritedSettings others, present.inherited.with(wanted.inherited));
   const Redundancy redundancy{.block_size = static_cast<std::uint32_t>(block_size),
                               .copy_count = static_cast<std::uint32_t>(copies),
                               .write_min = static_cast<std::uint32_t>(write_min)};
-  return StorageSetting{redundancy, static_cast<std::uint32_t>(stripe_size / block_size), audit == 1};
+  return StorageSetting{redundancy, static_cast<std::uint32_t>(stripe_size / block_size), others};
 }
 
 std::string survival_text(const char* unit, std::size_t for_reading, std::size_t for_writing) {
@@ -87,7 +85,7 @@ Task<Result<StorageSetting>> RedundancyKeeper::set(InodeNumber folder, Wanted wa
   MENDFS_CO_TRY(const SharedRing ring, leading_.map.state());
   MENDFS_CO_TRY(const StorageSetting next, check(present, wanted, servers_for_new_rings(*ring).size()));
   // Logging the present settings again would lower the files that have more copies than the folder. An administrator
-  // who has named only the audit has not asked for that.
+  // who has named no part of the layout has not asked for that.
   const bool names_layout = wanted.copy_count || wanted.write_min || wanted.block_size || wanted.stripe_size;
   if (next == present && !names_layout) co_return next;
   MENDFS_CO_TRY_VOID(co_await pools_.ensure_pool(next));
@@ -113,7 +111,8 @@ Result<std::string> RedundancyKeeper::attribute(InodeNumber inode, std::string_v
   if (name == kWriteMinName) return std::to_string(redundancy->write_min);
   if (name == kBlockSizeName) return std::to_string(redundancy->block_size);
   if (name == kStripeSizeName) return std::to_string(redundancy->stripe_size());
-  if (name == kAuditName) return std::string(redundancy->audit ? "1" : "0");
+  if (const std::optional<std::string> setting = InheritedSettings::name_in(name))
+    return std::to_string(redundancy->inherited.values().at(*setting));
   MENDFS_TRY(const Protection protection, protection_by(*redundancy));
   return fmt::format("{} copies of each block: {}", redundancy->copy_count, protection.survives);
 }
@@ -123,14 +122,17 @@ Task<Result<Outcome>> RedundancyKeeper::set_attribute(protocol::SetXattrRequest 
   const std::string& value = request.value;
   std::uint64_t number = 0;
   const auto [rest, error] = std::from_chars(value.data(), value.data() + value.size(), number);
-  if (name == kWordsName || error != std::errc{} || rest != value.data() + value.size())
-    co_return wrong("set user.mendfs.copies, .write_min, .block_size, .stripe_size or .audit to a number");
+  if (name == kWordsName || error != std::errc{} || rest != value.data() + value.size()) {
+    std::string sentence = "set user.mendfs.copies, .write_min, .block_size, .stripe_size";
+    for (const SettingRow& row : InheritedSettings::rows()) sentence += fmt::format(" or .{}", row.name);
+    co_return wrong(sentence + " to a number");
+  }
   Wanted wanted;
   if (name == kCopiesName) wanted.copy_count = number;
   if (name == kWriteMinName) wanted.write_min = number;
   if (name == kBlockSizeName) wanted.block_size = number;
   if (name == kStripeSizeName) wanted.stripe_size = number;
-  if (name == kAuditName) wanted.audit = number;
+  if (const std::optional<std::string> setting = InheritedSettings::name_in(name)) wanted.inherited[*setting] = number;
   MENDFS_CO_TRY_VOID(co_await set(request.inode, std::move(wanted)));
   Outcome outcome;
   outcome.body = pack(protocol::Nothing{});

@@ -36,7 +36,7 @@ class RedundancyKeeper {
     std::optional<std::uint64_t> copy_count = {};
     std::optional<std::uint64_t> write_min = {};
     std::optional<std::uint64_t> stripe_size = {};
-    std::optional<std::uint64_t> audit = {};  // 0 or 1
+    SettingValues inherited = {};
   };
   /// Without `from`, an administrator is asking.
   Task<Result<StorageSetting>> set(InodeNumber folder, Wanted wanted, std::optional<Lowerings::Inheritance> from = {});

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "base/error.h"
+#include "block/inherited_settings.h"
 #include "block/types.h"
 #include "protocol/common/fields.h"
 #include "protocol/meta/snapshot_numbers.h"
@@ -68,8 +69,8 @@ struct Attributes {
   std::vector<Layer> below = {};
   /// So many of the last numbers of `cuts` were used up by merges of layers, which change no byte.
   std::uint64_t merge_cuts = 0;
-  /// Whether a read also checks the other copies. A directory's is inherited. It may change while `change` does not.
-  bool audit = true;
+  /// The settings that the inode got from its folder. Those of a file may change while `change` does not.
+  InheritedSettings inherited = {};
 
   /// Whether it was truncated since its newest cut had this number.
   bool is_truncated_since(std::uint64_t cut) const { return cut < cuts.number() - merge_cuts || cut > cuts.number(); }
@@ -84,7 +85,7 @@ struct Attributes {
     v.since(17, "mtime_set_at", mtime_set_at);
     v.since(17, "below", below);
     v.since(17, "merge_cuts", merge_cuts);
-    v.since(18, "audit", audit);
+    inherited.fields(v);
   }
   /// Those that the metaserver has stored from the beginning.
   template <class V>

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "block/inherited_settings.h"
 #include "block/types.h"
 #include "protocol/meta/meta_reply.h"
 
@@ -18,12 +19,11 @@ constexpr std::string_view kCopiesName = "user.mendfs.copies";
 constexpr std::string_view kWriteMinName = "user.mendfs.write_min";
 constexpr std::string_view kBlockSizeName = "user.mendfs.block_size";
 constexpr std::string_view kStripeSizeName = "user.mendfs.stripe_size";
-constexpr std::string_view kAuditName = "user.mendfs.audit";
 constexpr std::string_view kWordsName = "user.mendfs.redundancy";
 
-constexpr bool is_storage_setting(std::string_view name) {
+inline bool is_storage_setting(std::string_view name) {
   return name == kCopiesName || name == kWriteMinName || name == kBlockSizeName || name == kStripeSizeName ||
-         name == kAuditName || name == kWordsName;
+         name == kWordsName || InheritedSettings::name_in(name).has_value();
 }
 
 struct Xattr {

@@ -36,7 +36,7 @@ Result<InodeRecord> make_unowned(Context& context, std::uint32_t mode, const Lay
   record.attributes.uid = root.attributes.uid;
   record.attributes.gid = root.attributes.gid;
   record.attributes.layout = layout;
-  record.attributes.audit = root.attributes.audit;
+  record.attributes.inherited = root.attributes.inherited;
   record.attributes.atime = context.time;
   touch_content(context, record);
   MENDFS_TRY_VOID(enter_ring(context.state, record));

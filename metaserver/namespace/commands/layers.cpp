@@ -20,6 +20,7 @@ namespace {
 
 Result<InodeRecord> make_nameless(Context& context, const Layout& layout) {
   InodeRecord record;
+  record.kind = InodeKind::Layer;
   MENDFS_TRY(record.attributes.inode, draw_number(context.state));
   record.attributes.mode = S_IFREG | protocol::kIsLayer | protocol::kMayHaveHoles;
   record.attributes.layout = layout;

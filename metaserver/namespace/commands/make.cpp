@@ -88,7 +88,7 @@ Body apply_body(Context& context, const protocol::MakeRequest& request) {
   ++counters.inode_count;
   store_counters(context.state, counters);
 
-  record.attributes.audit = parent.attributes.audit;
+  record.attributes.inherited = parent.attributes.inherited;
   if (type == S_IFDIR) {
     record.attributes.link_count = 2;
     MENDFS_TRY(record.attributes.layout, layout_for_new(context.state, parent.attributes.layout));

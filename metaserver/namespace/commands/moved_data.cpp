@@ -51,6 +51,7 @@ Body apply_body(Context& context, const MakeCopy& command) {
   MENDFS_TRY(const RingRecord ring, find_ring(context.state, command.ring));
   MENDFS_TRY(Counters counters, load_counters(context.state));
   InodeRecord copy;
+  copy.kind = InodeKind::MigrationCopy;
   MENDFS_TRY(copy.attributes.inode, next_inode_number(counters));
   ++counters.inode_count;
   store_counters(context.state, counters);
@@ -66,9 +67,9 @@ Body apply_body(Context& context, const MakeCopy& command) {
   return pack(copy.attributes);
 }
 
-Body apply_body(Context& context, const SetAudit& command) {
+Body apply_body(Context& context, const SetInherited& command) {
   MENDFS_TRY(InodeRecord file, load_inode(context.state, command.file));
-  file.attributes.audit = command.audit;
+  file.attributes.inherited = command.inherited;
   store_inode(context.state, file);
   return done();
 }

@@ -76,7 +76,7 @@ Result<InodeRecord> copy_directory(State& state, const InodeRecord& old, const p
   ++counters.inode_count;
   store_counters(state, counters);
   MENDFS_TRY(copy.attributes.layout, layout_for_new(state, set_like.layout));
-  copy.attributes.audit = set_like.audit;
+  copy.attributes.inherited = set_like.inherited;
   MENDFS_TRY_VOID(enter_ring(state, copy));
 
   std::vector<std::pair<std::string, std::string>> xattrs;

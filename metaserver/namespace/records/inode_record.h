@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <type_traits>
 #include <vector>
 
 #include "block/types.h"
@@ -43,8 +44,21 @@ struct Counters {
   }
 };
 
+/// The purpose for which an inode was made. It never changes.
+enum class InodeKind : std::uint8_t {
+  /// This is a user's file, directory or other inode, with or without a name. A frozen copy is ordinary too, because it
+  /// is kept, restored and deleted exactly as a deleted file is.
+  Ordinary,
+  /// This is a layer or a note (layering.h). Mounts and dataservers recognise both by protocol::kIsLayer in the mode.
+  Layer,
+  /// A migration copies the bytes of a file into this inode (MakeCopy).
+  MigrationCopy,
+  kMax = MigrationCopy,
+};
+
 struct InodeRecord {
   protocol::Attributes attributes;
+  InodeKind kind = InodeKind::Ordinary;
   bool deleting = false;  // its blocks are going: gone for everybody but the deletion queue
   // A directory keeps these when it loses its name, and the root's parent is the root. Of others: tables/parents.h.
   InodeNumber parent = 0;
@@ -88,16 +102,32 @@ struct InodeRecord {
     v.since(17, "knows_snapshots", knows_snapshots);
     if (knows_snapshots) v.since(17, "snapshots", snapshots);
     v.since(18, "untold_truncate", untold_truncate);
-    v.since(18, "audit", attributes.audit);
+    attributes.inherited.fields(v);
+    v.since(19, "kind", kind);
     v.tail("moved_data", attributes.moved_data);
     v.tail("moved_to", moved_to);
+    if constexpr (std::is_same_v<V, Unpacker>) {
+      if (v.level() < 19) kind = kind_of_old_record();
+    }
   }
 
   InodeNumber inode() const { return attributes.inode; }
   bool is_directory() const { return S_ISDIR(attributes.mode); }
   bool is_file() const { return S_ISREG(attributes.mode); }
-  bool is_layer() const { return protocol::is_layer(attributes.mode); }
+  bool is_layer() const { return kind == InodeKind::Layer; }
   bool is_orphan() const { return attributes.link_count == 0; }
+
+  // Old logs are replayed with these two functions, so their results must never change.
+  bool is_orphan_without_rights() const {
+    constexpr std::uint32_t kAllRights = 07777;
+    return is_orphan() && trash_count == 0 && !snapshots.may_have_their_bytes() &&
+           !protocol::is_layer(attributes.mode) && (attributes.mode & kAllRights) == 0;
+  }
+  /// Records before level 19 store no kind. A user's file has an atime from the start, and a copy never gets one.
+  InodeKind kind_of_old_record() const {
+    if (protocol::is_layer(attributes.mode)) return InodeKind::Layer;
+    return is_orphan_without_rights() && attributes.atime == 0 ? InodeKind::MigrationCopy : InodeKind::Ordinary;
+  }
 };
 
 struct DentryRecord {

@@ -5,17 +5,20 @@
 
 namespace mendfs::metaserver {
 
-/// Also true of a deleted file without any rights that is still open.
-inline bool may_be_migration_copy(const InodeRecord& record) {
-  constexpr std::uint32_t kAllRights = 07777;
-  return !record.deleting && record.is_orphan() && record.trash_count == 0 &&
-         !record.snapshots.may_have_their_bytes() && !record.is_layer() && record.attributes.data() == record.inode() &&
-         (record.attributes.mode & kAllRights) == 0;
+/// Returns true if the inode's bytes are still under its own number, and nothing else needs them.
+inline bool has_unshared_bytes(const InodeRecord& record) {
+  return !record.deleting && !record.snapshots.may_have_their_bytes() && record.attributes.data() == record.inode();
 }
 
-/// A user's file has an atime from the start. A copy never gets one, as migrations do not read it.
+/// Returns true for a copy that a restore may drop, because its bytes have become those of the migrated file.
 inline bool is_migration_copy(const InodeRecord& record) {
-  return may_be_migration_copy(record) && record.attributes.atime == 0;
+  return record.kind == InodeKind::MigrationCopy && has_unshared_bytes(record);
+}
+
+/// The oldest logs are replayed with this test (old_logs::recognises_copy_by_mode_alone). It is also true of a user's
+/// deleted file of mode 000 that is still open.
+inline bool may_be_migration_copy(const InodeRecord& record) {
+  return record.is_orphan_without_rights() && has_unshared_bytes(record);
 }
 
 }  // namespace mendfs::metaserver

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "block/inherited_settings.h"
 #include "block/location.h"
 #include "block/types.h"
 
@@ -55,7 +56,7 @@ struct Redundancy {
 /// How files are kept. Files that differ only in what is added here share their rings.
 struct StorageSetting : Redundancy {
   std::uint32_t stripe_blocks = 1;
-  bool audit = true;
+  InheritedSettings inherited = {};
 
   std::uint64_t stripe_size() const { return std::uint64_t{stripe_blocks} * block_size; }
   /// Returns 0 for a stripe of one block, which changes with the block size.
@@ -65,7 +66,7 @@ struct StorageSetting : Redundancy {
   void fields(V& v) {
     Redundancy::fields(v);
     v.since(18, "stripe_blocks", stripe_blocks);
-    v.since(18, "audit", audit);
+    inherited.fields(v);
   }
 };
 

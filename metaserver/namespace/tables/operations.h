@@ -86,7 +86,7 @@ Body apply_body(Context& context, const EndRings& command);
 Body apply_body(Context& context, const CountInodes& command);
 // moved_data.cpp
 Body apply_body(Context& context, const MakeCopy& command);
-Body apply_body(Context& context, const SetAudit& command);
+Body apply_body(Context& context, const SetInherited& command);
 Body apply_body(Context& context, const MoveData& command);
 Body apply_body(Context& context, const EndFollowing& command);
 // layers.cpp

@@ -78,7 +78,7 @@ Result<void> begin_following(Context& context, InodeNumber folder, std::optional
 
 Result<bool> are_set_alike(State& state, const protocol::Attributes& one, const protocol::Attributes& other) {
   if (one.layout.block_size != other.layout.block_size || one.layout.stripe_blocks != other.layout.stripe_blocks ||
-      one.audit != other.audit)
+      one.inherited != other.inherited)
     return false;
   if (one.layout.ring == other.layout.ring) return true;
   MENDFS_TRY(const std::optional<RingRecord> first, load_ring(state, ring_index(one.layout.ring)));
@@ -332,11 +332,11 @@ Body apply_body(Context& context, const SetRedundancy& command) {
   if (known == rings.end()) MENDFS_TRY_VOID(add_ring(context.state, wanted));
   MENDFS_TRY_VOID(keep_first_ring(context.state));
   const protocol::Attributes& old = directory.attributes;
-  const StorageSetting before{rings.at(ring_index(old.layout.ring)).setting(), old.layout.stripe_blocks, old.audit};
+  const StorageSetting before{rings.at(ring_index(old.layout.ring)).setting(), old.layout.stripe_blocks, old.inherited};
   MENDFS_TRY_VOID(begin_following(context, command.directory, before));
   const Layout layout = layout_of(wanted, command.stripe_blocks);
   if (command.stripe_blocks != 1) MENDFS_TRY_VOID(check_layout(layout));
-  directory.attributes.audit = command.audit;
+  directory.attributes.inherited = command.inherited;
   MENDFS_TRY_VOID(change_layout(context.state, directory, layout));
   touch(context, directory);
   store_inode(context.state, directory);

@@ -23,7 +23,7 @@ Result<HolderTable> load_lists(State& state);
 Layout layout_of(const RingRecord& ring, std::uint32_t stripe_blocks = 1);
 /// Of a directory that is made in one with this layout: its ring's, or that of the one that has taken its place.
 Result<Layout> layout_for_new(State& state, const Layout& layout);
-/// Whether both have the same block size, copies and write minimum.
+/// Returns true if both inodes have the same StorageSetting.
 Result<bool> are_set_alike(State& state, const protocol::Attributes& one, const protocol::Attributes& other);
 /// The files in the folder are migrated to its setting, and the folders in it that are set as `before`.
 Result<void> begin_following(Context& context, InodeNumber folder, std::optional<StorageSetting> before);
