@@ -1,9 +1,12 @@
 #include "dataserver/rebuild/rebuild.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <map>
 #include <optional>
 #include <set>
+#include <string>
 #include <utility>
 
 #include "base/rare.h"
@@ -33,9 +36,19 @@ std::uint32_t number_of(Range range) { return static_cast<std::uint32_t>(range);
 
 class Rebuild::Impl {
  public:
-  Impl(Env& env, store::BlockStore& store, replication::Replica& replica)
-      : forgetter(replica.node()), env_(env), store_(store), node_(replica.node()), events_(replica.events()) {
-    scope_.spawn(run());
+  Impl(Env& env, JobRunner& jobs, store::BlockStore& store, replication::Replica& replica)
+      : forgetter(replica.node()),
+        env_(env),
+        store_(store),
+        node_(replica.node()),
+        events_(replica.events()),
+        job_(jobs,
+             {.name = "rebuild",
+              .every = timing::kHeartbeatEvery,
+              .is_started_by_owner = true,
+              .woken_by = &node_.changed},
+             [this] { return step(); }) {
+    job_.start();
   }
 
   Task<Result<void>> handle_heartbeat(protocol::HeartbeatRequest request);
@@ -70,6 +83,7 @@ class Rebuild::Impl {
     RangePull pull;
     bool reached_end = false;
     bool lacks_room = false;  // here, at the last step
+    std::string failure;      // of the last step
   };
   using Sources = std::map<Slot, std::unique_ptr<Source>>;
   /// Of one other dataserver. All ranges need the same, so one of them fetches while the others wait.
@@ -79,14 +93,15 @@ class Rebuild::Impl {
     RangePull::CutsHeard heard;
     Time serve_until{};
   };
-  struct Progress {
+  struct Transfer {
     Time since{};
     std::uint64_t listed = 0;
     std::uint64_t total = 0;
     std::uint64_t pulled = 0;
   };
 
-  Task<void> run();
+  static std::string why_incomplete(Verdict verdict, const Sources& sources);
+  Task<Result<Progress>> step();
   Task<void> keep_complete(Range range);
   Task<void> make_complete(Range range, Lack lack);
   Task<void> stream(Range range, Source* source);
@@ -108,14 +123,16 @@ class Rebuild::Impl {
   bool is_start_known_ = false;
   std::vector<Range> lost_now_;         // that nobody is complete for them is known and accepted
   std::set<Range> kept_;                // a coroutine sees to each
-  std::map<Range, Progress> progress_;  // of ranges being made complete
+  std::map<Range, Transfer> progress_;  // of ranges being made complete
   std::map<Range, bool> unsaved_;       // complete, but not after a restart yet; and whether it was only behind
   std::map<Slot, Cuts> cuts_;
+  std::map<Range, std::string> waits_;  // why a range makes no progress
   Scope scope_;
+  Job job_;
 };
 
-Rebuild::Rebuild(Env& env, store::BlockStore& store, replication::Replica& replica)
-    : impl_(std::make_unique<Impl>(env, store, replica)) {}
+Rebuild::Rebuild(Env& env, JobRunner& jobs, store::BlockStore& store, replication::Replica& replica)
+    : impl_(std::make_unique<Impl>(env, jobs, store, replica)) {}
 Rebuild::~Rebuild() = default;
 
 Task<Result<void>> Rebuild::handle_heartbeat(protocol::HeartbeatRequest request) {
@@ -210,7 +227,7 @@ std::vector<protocol::RangeProgress> Rebuild::Impl::progress() const {
     }
     auto found = progress_.find(range);
     if (found != progress_.end() && !told.complete) {
-      const Progress& now = found->second;
+      const Transfer& now = found->second;
       told.blocks_left = now.total > now.listed ? now.total - now.listed : 0;
       const auto elapsed = std::chrono::duration_cast<std::chrono::milliseconds>(env_.loop.now() - now.since);
       told.blocks_per_second = blocks_per_second(now.listed, elapsed.count());
@@ -221,14 +238,25 @@ std::vector<protocol::RangeProgress> Rebuild::Impl::progress() const {
 }
 
 /// Ranges come and go with the lists of holders.
-Task<void> Rebuild::Impl::run() {
-  while (!node_.joined()) co_await sleep_for(env_.loop, timing::kSourceLookEvery);
-  for (;;) {
-    for (Range range : node_.ranges())
-      if (kept_.insert(range).second) scope_.spawn(keep_complete(range));
-    Future<Unit> change = node_.changed.next();
-    (void)co_await change;
+Task<Result<Progress>> Rebuild::Impl::step() {
+  Progress progress;
+  if (!node_.joined()) {
+    progress.pause = timing::kSourceLookEvery;
+    co_return progress;
   }
+  for (const Range range : node_.ranges())
+    if (kept_.insert(range).second) scope_.spawn(keep_complete(range));
+  for (const auto& wait : waits_) progress.wait_for(wait.second);
+  co_return progress;
+}
+
+std::string Rebuild::Impl::why_incomplete(Verdict verdict, const Sources& sources) {
+  if (verdict == Verdict::NoSource) return "no dataserver has a complete copy of some blocks";
+  for (const auto& [slot, source] : sources) {
+    if (source->lacks_room) return "the disk is full";
+    if (!source->failure.empty()) return fmt::format("cannot fetch from dataserver {}: {}", slot, source->failure);
+  }
+  return "the other replicas are not ready";
 }
 
 Task<void> Rebuild::Impl::keep_complete(Range range) {
@@ -238,11 +266,13 @@ Task<void> Rebuild::Impl::keep_complete(Range range) {
     if (lack && (is_start_known_ || !needs_cuts)) {
       co_await make_complete(range, *lack);
       node_.set_waits_for_space(range, false);
-      continue;
+    } else {
+      progress_.erase(range);
+      if (lack) waits_[range] = "the metaserver has not heard of this start yet";
+      Future<Unit> change = node_.changed.next();
+      (void)co_await change;
     }
-    progress_.erase(range);
-    Future<Unit> change = node_.changed.next();
-    (void)co_await change;
+    waits_.erase(range);
   }
   progress_.erase(range);
   kept_.erase(range);
@@ -253,7 +283,7 @@ Task<void> Rebuild::Impl::make_complete(Range range, Lack lack) {
   const Version above = lack.is_behind ? store_.watermark(range) : Version{};
   env_.log.info("making a replica complete range={} behind={} returned={} above={}.{}", number_of(range),
                 lack.is_behind, lack.is_returned, above.term, above.count);
-  progress_[range] = Progress{env_.loop.now()};
+  progress_[range] = Transfer{env_.loop.now()};
   Sources sources;
   Verdict verdict = Verdict::GoOn;
   for (;;) {
@@ -278,6 +308,7 @@ Task<void> Rebuild::Impl::make_complete(Range range, Lack lack) {
       const bool finished = co_await finish(range, lack, lost_below, highest_lost_below);
       if (finished) co_return;
     }
+    waits_[range] = why_incomplete(verdict, sources);
     node_.set_no_source(range, verdict == Verdict::NoSource);
     node_.set_waits_for_space(
         range, std::ranges::any_of(sources, [](const auto& one) { return one.second->waits_for_space(); }));
@@ -333,17 +364,15 @@ Task<Verdict> Rebuild::Impl::stream_all(Range range, Lack lack, Version above, S
 /// Until the source's end, or until it cannot be gone on with now.
 Task<void> Rebuild::Impl::stream(Range range, Source* source) {
   while (!source->reached_end) {
-    Task<Result<bool>> step = source->pull.is_at_cuts() ? fetch_cuts(source) : source->pull.step();
-    Result<bool> at_end = co_await std::move(step);
+    Task<Result<bool>> next = source->pull.is_at_cuts() ? fetch_cuts(source) : source->pull.step();
+    Result<bool> at_end = co_await std::move(next);
     source->lacks_room = at_end.code() == ErrorCode::NoSpace;
-    if (!at_end) {
-      if (at_end.code() != ErrorCode::Unavailable && at_end.code() != ErrorCode::OutcomeUnknown)
-        env_.log.warn("a rebuild cannot go on range={} source={} reason=\"{}\"", number_of(range), source->slot,
-                      at_end.error().message);
-      co_return;
-    }
+    source->failure = at_end ? "" : at_end.error().message;
+    if (!at_end) co_return;
+    // An incomplete source is streamed again and again, which is no progress.
+    if (source->pull.source_is_complete()) waits_.erase(range);
     source->reached_end = *at_end;
-    Progress& progress = progress_[range];
+    Transfer& progress = progress_[range];
     progress.listed = source->pull.blocks_listed();
     progress.total = source->pull.blocks_total();
     progress.pulled = source->pull.blocks_pulled();

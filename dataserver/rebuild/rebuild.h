@@ -14,14 +14,15 @@
 #include "dataserver/replication/replica.h"
 #include "dataserver/store/block_store.h"
 #include "env/env.h"
+#include "env/job.h"
 #include "protocol/control/control.h"
 
 namespace mendfs::rebuild {
 
 class Rebuild {
  public:
-  /// `env`, `store` and `replica` outlive it. Works from when the replica has joined a ring.
-  Rebuild(Env& env, store::BlockStore& store, replication::Replica& replica);
+  /// `env`, `jobs`, `store` and `replica` outlive it. Works from when the replica has joined a ring.
+  Rebuild(Env& env, JobRunner& jobs, store::BlockStore& store, replication::Replica& replica);
   ~Rebuild();
 
   /// What a heartbeat says about completeness: a ring made with this store, another confirmed generation or a higher

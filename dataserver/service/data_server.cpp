@@ -19,6 +19,7 @@
 #include "dataserver/service/scrubber.h"
 #include "env/addresses.h"
 #include "env/future.h"
+#include "env/job.h"
 #include "protocol/block/serve.h"
 #include "protocol/common/timing.h"
 #include "rpc/client.h"
@@ -37,14 +38,15 @@ struct Service {
                 [this, fail](Error why) {
                   if (store->usable()) fail(std::move(why));
                 }),
-        rebuild(env, *store, replica),
+        jobs(env.loop, env.log),
+        rebuild(env, jobs, *store, replica),
         control({env, *store, replica, rebuild, fail}, settings),
         node_methods(env, *store, replica, rebuild, control),
         block_methods(env, *store, replica),
         check_methods(env.loop, *store, replica),
         event_methods(env, replica, calls),
         rescue_methods(env, *store),
-        scrubber(env, *store, replica, scrub) {
+        scrubber(env, jobs, *store, replica, scrub) {
     control.add_methods(table);
     node_methods.add_methods(table);
     block_methods.add_methods(table);
@@ -67,6 +69,7 @@ struct Service {
   rpc::MethodTable table;
   CallTable calls;
   replication::Replica replica;
+  JobRunner jobs;
   rebuild::Rebuild rebuild;
   Control control;
   NodeMethods node_methods;
@@ -159,8 +162,8 @@ Task<HttpReply> DataServer::Parts::on_guest(HttpRequest request, Rights rights) 
   if (request.target == "/metrics") {
     const Result<answers::DataserverStatus> status = service->node_methods.status_struct();
     if (!status) co_return text_reply(500, status.error().message + "\n");
-    HttpReply reply =
-        text_reply(200, write_metrics(*status, service->calls, service->scrubber.age(), options.scrub.every));
+    HttpReply reply = text_reply(200, write_metrics(*status, service->calls, service->scrubber.age(),
+                                                    options.scrub.every, service->jobs.states()));
     reply.content_type = kMetricsContentType;
     co_return reply;
   }

@@ -36,7 +36,7 @@ constexpr Metric kMetrics[] = {
 }  // namespace
 
 std::string write_metrics(const answers::DataserverStatus& status, const CallTable& calls, Duration scrub_age,
-                          Duration scrub_every) {
+                          Duration scrub_every, const std::vector<JobStatus>& jobs) {
   const std::string prefix = "mendfs_dataserver_";
   MetricsText text;
   for (const Metric& metric : kMetrics)
@@ -54,6 +54,7 @@ std::string write_metrics(const answers::DataserverStatus& status, const CallTab
             std::chrono::duration<double>(scrub_age).count());
   text.tell(prefix + "scrub_every_seconds", "gauge", "Time from the end of one scrub to the start of the next.",
             std::chrono::duration<double>(scrub_every).count());
+  text.tell_jobs(prefix, jobs);
   text.tell_calls(prefix + "call", calls);
   return text.take();
 }

@@ -41,10 +41,14 @@ std::string describe_unheard(const ScrubRecord& pass) {
 
 }  // namespace
 
-Scrubber::Scrubber(Env& env, store::BlockStore& store, replication::Replica& replica, const ScrubOptions& options)
-    : env_(env), store_(store), replica_(replica), options_(options), wanted_(env.loop) {}
-
-void Scrubber::start() { scope_.spawn(run()); }
+Scrubber::Scrubber(Env& env, JobRunner& jobs, store::BlockStore& store, replication::Replica& replica,
+                   const ScrubOptions& options)
+    : env_(env),
+      store_(store),
+      replica_(replica),
+      options_(options),
+      job_(jobs, {.name = "scrub", .every = ScrubOptions().every, .is_started_by_owner = true},
+           [this] { return step(); }) {}
 
 Duration Scrubber::age() const {
   return std::chrono::nanoseconds(std::max<WallTime>(env_.loop.wall_now() - pass_.all_read, 0));
@@ -62,7 +66,7 @@ void Scrubber::add_methods(rpc::MethodTable& table) {
              [this](std::vector<rpc::Value>) { return status(); }});
 }
 
-Task<void> Scrubber::run() {
+Task<void> Scrubber::load() {
   const Result<std::string> file = read_small_file(env_.disk, kScrubFile, kScrubFileSizeMax);
   const Result<ScrubRecord> kept = file ? unpack<ScrubRecord>(*file) : Result<ScrubRecord>(file.error());
   if (kept) pass_ = *kept;
@@ -75,29 +79,37 @@ Task<void> Scrubber::run() {
   }
   Duration wait = (pass_.has_passed ? options_.every : options_.first) - age();
   if (pass_.is_running || wait < kScrubAfterStart) wait = kScrubAfterStart;
-  for (Time next = env_.loop.now() + wait;;) {
-    auto wanted = wanted_.next();
-    if (!is_wanted_) (void)co_await wanted.until(next);
-    if (!is_wanted_ && env_.loop.now() < next) continue;
-    is_hasty_ = std::exchange(is_wanted_, false);
-    begun_ = env_.loop.now();
-    is_reading_ = true;
-    const Result<void> done = co_await scrub();
-    pass_.is_running = is_reading_ = false;
-    after_pass_();
-    ended_ = env_.loop.now();
-    next = ended_ + (done.ok() ? options_.every : std::min(options_.first, options_.every));
-    unchecked_ = done.ok() ? what_is_lacking() : done.error().message;
-    if (done.ok()) {
-      ++passes_;
-      pass_.has_passed = true;
-      pass_.all_read = env_.loop.wall_now();
-    }
-    env_.log.info("scrubbed blocks={} bad={} mended={} seconds={:.0f} ended=\"{}\"", pass_.blocks_checked,
-                  pass_.blocks_bad, pass_.blocks_mended, seconds_in(ended_ - begun_),
-                  done.ok() ? "whole" : done.error().message);
-    co_await save();
+  next_pass_ = env_.loop.now() + wait;
+}
+
+/// The step sets each pause itself, because a failed pass must not be repeated within seconds.
+Task<Result<Progress>> Scrubber::step() {
+  if (!next_pass_) co_await load();
+  if (is_wanted_ || env_.loop.now() >= *next_pass_) co_await run_pass();
+  Progress progress{.waits_for = failure_, .pause = *next_pass_ - env_.loop.now()};
+  co_return progress;
+}
+
+Task<void> Scrubber::run_pass() {
+  job_.set_waiting({});
+  is_hasty_ = std::exchange(is_wanted_, false);
+  begun_ = env_.loop.now();
+  is_reading_ = true;
+  const Result<void> done = co_await scrub();
+  pass_.is_running = is_reading_ = false;
+  after_pass_();
+  ended_ = env_.loop.now();
+  next_pass_ = ended_ + (done.ok() ? options_.every : std::min(options_.first, options_.every));
+  failure_ = done.ok() ? "" : done.error().message;
+  unchecked_ = done.ok() ? what_is_lacking() : failure_;
+  if (done.ok()) {
+    ++passes_;
+    pass_.has_passed = true;
+    pass_.all_read = env_.loop.wall_now();
   }
+  env_.log.info("scrubbed blocks={} bad={} mended={} seconds={:.0f} ended=\"{}\"", pass_.blocks_checked,
+                pass_.blocks_bad, pass_.blocks_mended, seconds_in(ended_ - begun_), done.ok() ? "whole" : failure_);
+  co_await save();
 }
 
 Task<void> Scrubber::save() {
@@ -231,8 +243,7 @@ Task<void> Scrubber::keep_pace() {
   if (!is_hasty_) {
     const auto due = std::chrono::duration<double>(static_cast<double>(pass_.bytes_read - bytes_before_) /
                                                    static_cast<double>(options_.bytes_per_second));
-    auto wanted = wanted_.next();
-    (void)co_await wanted.until(begun_ + std::chrono::duration_cast<Duration>(due));
+    co_await job_.pause(begun_ + std::chrono::duration_cast<Duration>(due) - env_.loop.now());
   }
   rested_ = env_.loop.now();
   bytes_rested_ = pass_.bytes_read;
@@ -241,7 +252,7 @@ Task<void> Scrubber::keep_pace() {
 Task<Result<rpc::Value>> Scrubber::begin() {
   is_hasty_ = true;
   is_wanted_ = !is_reading_;
-  wanted_.notify_all();
+  job_.wake();
   co_return co_await status();
 }
 

@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -16,17 +17,18 @@
 #include "dataserver/service/scrub_record.h"
 #include "dataserver/store/block_store.h"
 #include "env/env.h"
-#include "env/future.h"
+#include "env/job.h"
 #include "rpc/method_table.h"
 
 namespace mendfs::dataserver {
 
 class Scrubber {
  public:
-  Scrubber(Env& env, store::BlockStore& store, replication::Replica& replica, const ScrubOptions& options);
+  Scrubber(Env& env, JobRunner& jobs, store::BlockStore& store, replication::Replica& replica,
+           const ScrubOptions& options);
 
   /// Passes begin by themselves from now on.
-  void start();
+  void start() { job_.start(); }
   /// `rest` is called after each pass, for what else lies on the disk.
   void after_pass(std::function<void()> rest) { after_pass_ = std::move(rest); }
   void add_methods(rpc::MethodTable& table);
@@ -34,7 +36,9 @@ class Scrubber {
   Duration age() const;
 
  private:
-  Task<void> run();
+  Task<void> load();
+  Task<Result<Progress>> step();
+  Task<void> run_pass();
   Task<Result<void>> scrub();
   Result<void> check_nothing_passed_over() const;
   std::string what_is_lacking() const;
@@ -64,8 +68,9 @@ class Scrubber {
   std::set<Range> passed_over_;     // by this pass: it had their blocks, and was no holder
   std::string unchecked_;           // why the last pass does not speak for all copies that belong here
   bool is_wanted_ = false;
-  Signal wanted_;
-  Scope scope_;  // last: its coroutines use all of the above
+  std::optional<Time> next_pass_;  // nothing until the record is loaded
+  std::string failure_;            // why the last pass did not reach its end
+  Job job_;
 };
 
 }  // namespace mendfs::dataserver

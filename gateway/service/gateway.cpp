@@ -81,6 +81,7 @@ Gateway::Gateway(Env env, ByteNetwork& byte_network, Threads& threads, GatewayOp
           [this](std::string edition) { return cluster_.users(std::move(edition), options_.url, options_.s3_url); }),
       history_(env.loop, cluster_),
       clock_(env.loop, env.log, options_.clock),
+      jobs_(env.loop, env.log),
       backend_{tree_, uploads_, files_, cluster_, threads, options_.node_ports},
       guard_(env.loop, threads, env.random, accounts_, options_.guard),
       chunks_(backend_, env.log) {
@@ -151,6 +152,7 @@ Answer Gateway::tell_metrics() {
   state.answers = server.answer_counts();
   state.client = filesystem_.counters();
   state.clock = clock_.now();
+  state.jobs = jobs_.states();
   Reply reply;
   reply.fields = {{"Content-Type", kMetricsContentType}};
   reply.body = write_metrics(status, state);
@@ -188,7 +190,7 @@ Task<Result<void>> Gateway::start() {
   }
   // Before the port that says whether the gateway is up.
   if (options_.s3_port != 0) {
-    s3_.emplace(tree_, uploads_, accounts_, backend_.threads, env_.log, load_, s3_names(options_));
+    s3_.emplace(jobs_, tree_, uploads_, accounts_, backend_.threads, env_.log, load_, s3_names(options_));
     MENDFS_CO_TRY_VOID(s3_->start(http_network(), {options_.address.host, options_.s3_port}));
   }
   for (const Port& port : sites_) {
@@ -198,7 +200,7 @@ Task<Result<void>> Gateway::start() {
   MENDFS_CO_TRY_VOID(listen_for_text());
   clock_.start();
   history_.start();
-  sweeper_.emplace(tree_, cluster_, draft_mark(options_.client.client_name)).start();
+  sweeper_.emplace(jobs_, tree_, cluster_, draft_mark(options_.client.client_name)).start();
   env_.log.info("serving {} address={} metaserver={}", options_.tls != nullptr ? "https" : "http",
                 to_string(options_.address), to_string(options_.client.metaservers));
   co_return Result<void>{};

@@ -11,6 +11,7 @@
 #include "client/filesystem.h"
 #include "env/byte_stream.h"
 #include "env/env.h"
+#include "env/job.h"
 #include "env/threads.h"
 #include "gateway/compat/text_protocol.h"
 #include "gateway/files/collection.h"
@@ -78,6 +79,7 @@ class Gateway {
   KnownAccounts accounts_;
   History history_;
   ClockWatch clock_;
+  JobRunner jobs_;
   std::optional<Sweeper> sweeper_;  // while the filesystem may be used
   Backend backend_;
   Guard guard_;

@@ -30,6 +30,7 @@ void write_gateway(const GatewayState& gateway, MetricsText& text) {
   text.add(static_cast<double>(gateway.client.blocks_mended));
   text.begin("mendfs_gateway_queued_bytes", "gauge", "Bytes that are not yet on all their copies.");
   text.add(static_cast<double>(gateway.client.bytes_queued));
+  text.tell_jobs("mendfs_gateway_", gateway.jobs);
 }
 
 /// The names are those that clients of a quorum store look for.

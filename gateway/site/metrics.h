@@ -4,8 +4,10 @@
 #include <cstdint>
 #include <map>
 #include <string>
+#include <vector>
 
 #include "answers/status_report.h"
+#include "base/job_status.h"
 #include "client/filesystem.h"
 #include "env/clock_sync.h"
 
@@ -16,6 +18,7 @@ struct GatewayState {
   std::map<unsigned, std::uint64_t> answers;  // by status
   client::Counters client;
   ClockSync clock;
+  std::vector<JobStatus> jobs;
 };
 
 /// `status`: an error if the metaserver does not answer.

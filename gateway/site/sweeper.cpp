@@ -22,14 +22,23 @@ constexpr auto kLookAgainAfter = std::chrono::seconds(3);
 
 }  // namespace
 
+Sweeper::Sweeper(JobRunner& jobs, Tree& tree, Cluster& cluster, std::string own)
+    : tree_(tree, User()),
+      cluster_(cluster),
+      own_(std::move(own)),
+      job_(jobs, {.name = "abandoned-uploads", .every = kLookAgainAfter, .is_started_by_owner = true},
+           [this] { return step(); }) {}
+
 Task<std::vector<Path>> Sweeper::find_drafts() {
   std::vector<Path> drafts;
   std::deque<Path> folders = {Path()};
   std::uint64_t cookie = 0;
   while (!folders.empty()) {
     const Result<protocol::ReadDirectoryReply> page = co_await tree_.list(folders.front(), cookie, kNamesPerPage);
-    if (!page && page.code() == ErrorCode::Unavailable) {
-      co_await sleep_for(tree_.loop(), kLookAgainAfter);
+    const bool is_unavailable = page.code() == ErrorCode::Unavailable;
+    job_.set_waiting(is_unavailable ? "the filesystem is unavailable" : "");
+    if (is_unavailable) {
+      co_await job_.pause(kLookAgainAfter);
       continue;
     }
     const Path folder = folders.front();
@@ -83,19 +92,18 @@ Task<std::vector<Path>> Sweeper::remove_abandoned(std::vector<Path> drafts) {
   co_return left;
 }
 
-Task<void> Sweeper::run() {
-  std::optional<std::set<std::string>> known;
-  std::vector<Path> drafts;
-  while (true) {
-    Result<std::set<std::string>> gateways = co_await living(":gateway on ");
-    if (gateways) {
-      const bool must_search = !known || !std::ranges::includes(*gateways, *known);
-      known = std::move(*gateways);
-      if (must_search) drafts = co_await find_drafts();
-    }
-    if (!drafts.empty()) drafts = co_await remove_abandoned(std::move(drafts));
-    co_await sleep_for(tree_.loop(), kLookAgainAfter);
+Task<Result<Progress>> Sweeper::step() {
+  Progress progress;
+  Result<std::set<std::string>> gateways = co_await living(":gateway on ");
+  if (gateways) {
+    const bool must_search = !gateways_ || !std::ranges::includes(*gateways, *gateways_);
+    gateways_ = std::move(*gateways);
+    if (must_search) drafts_ = co_await find_drafts();
+  } else {
+    progress.wait_for("the metaserver does not answer: " + gateways.error().message);
   }
+  if (!drafts_.empty()) drafts_ = co_await remove_abandoned(std::move(drafts_));
+  co_return progress;
 }
 
 }  // namespace mendfs::gateway

@@ -2,10 +2,12 @@
 // and whenever another gateway has gone. Loop thread only.
 #pragma once
 
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
 
+#include "env/job.h"
 #include "env/task.h"
 #include "gateway/files/tree.h"
 #include "gateway/site/cluster.h"
@@ -15,13 +17,12 @@ namespace mendfs::gateway {
 class Sweeper {
  public:
   /// `own`: the mark of this gateway's uploads. It works as root, since those of users lie in their homes.
-  Sweeper(Tree& tree, Cluster& cluster, std::string own)
-      : tree_(tree, User()), cluster_(cluster), own_(std::move(own)) {}
+  Sweeper(JobRunner& jobs, Tree& tree, Cluster& cluster, std::string own);
 
-  void start() { scope_.spawn(run()); }
+  void start() { job_.start(); }
 
  private:
-  Task<void> run();
+  Task<Result<Progress>> step();
   Task<std::vector<Path>> find_drafts();
   /// Returns the drafts that are still there.
   Task<std::vector<Path>> remove_abandoned(std::vector<Path> drafts);
@@ -31,7 +32,9 @@ class Sweeper {
   Tree tree_;
   Cluster& cluster_;
   const std::string own_;
-  Scope scope_;  // last: its coroutine uses all of the above
+  std::optional<std::set<std::string>> gateways_;  // their marks at the last look
+  std::vector<Path> drafts_;
+  Job job_;
 };
 
 }  // namespace mendfs::gateway

@@ -36,6 +36,11 @@ void MetricsText::tell(std::string name, const char* type, const char* help, dou
   add(value);
 }
 
+void MetricsText::tell_jobs(const std::string& prefix, const std::vector<JobStatus>& jobs) {
+  begin(prefix + "job_waiting_seconds", "gauge", "For how long a background job has waited: the log says why.");
+  for (const JobStatus& job : jobs) add(static_cast<double>(job.waited_seconds), {{"name", job.name}});
+}
+
 void MetricsText::tell_calls(const std::string& prefix, const CallTable& calls) {
   begin(prefix + "_duration_seconds", "histogram", "How long calls took here.");
   for (const auto& [name, times] : calls) {

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/call_times.h"
+#include "base/job_status.h"
 
 namespace mendfs {
 
@@ -26,6 +27,8 @@ class MetricsText {
   void tell(std::string name, const char* type, const char* help, double value);
   /// Two metrics: <prefix>_duration_seconds, a histogram, and <prefix>_bytes_total, each with the label "call".
   void tell_calls(const std::string& prefix, const CallTable& calls);
+  /// One metric: <prefix>job_waiting_seconds, with the label "name".
+  void tell_jobs(const std::string& prefix, const std::vector<JobStatus>& jobs);
   std::string take() { return std::move(text_); }
 
  private:

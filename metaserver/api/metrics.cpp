@@ -127,9 +127,7 @@ std::string write_metrics(const answers::ClusterStatus& status, const CallTable&
             "Whether files were purged from the trash before their retention time was over.", status.trash.is_short);
   if (status.rescue) tell_of_rescue(text, prefix, *status.rescue);
   if (status.snapshots) tell_of_snapshots(text, prefix, *status.snapshots);
-  text.begin(prefix + "job_waiting_seconds", "gauge", "For how long a job has waited: mend status says why.");
-  for (const answers::JobStatus& job : status.jobs.value_or(std::vector<answers::JobStatus>()))
-    text.add(static_cast<double>(job.waited_seconds), {{"name", job.name}});
+  text.tell_jobs(prefix, status.jobs.value_or(std::vector<JobStatus>()));
   text.tell(prefix + "sessions", "gauge", "Those of mounts, gateways, commands and the metaserver itself.",
             static_cast<double>(status.sessions.size()));
   text.tell(prefix + "lost_ranges", "gauge", "Placement groups that were given up as lost.",

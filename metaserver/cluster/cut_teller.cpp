@@ -1,5 +1,7 @@
 #include "metaserver/cluster/cut_teller.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -19,38 +21,65 @@ constexpr std::size_t kFinishedAtOnce = 128;
 /// Between two pages of what an earlier leader has left, or for which there was no room.
 constexpr auto kSweepPause = std::chrono::milliseconds(100);
 
-}  // namespace
-
-Task<void> CutTeller::run() {
-  while (leading_.map.watch() == nullptr) (void)co_await leading_.map.changed().next();
-  scope_.spawn(sweep(Kind::Cut));
-  scope_.spawn(sweep(Kind::Deletion));
-  scope_.spawn(finish());
-  while (!leading_.submitter.failure() && refresh_holders().ok()) {
-    auto work = work_.next();
-    const std::set<Slot> due = board_.due(leading_.loop.now());
-    for (const Slot slot : due)
-      if (calling_.insert(slot).second) scope_.spawn(tell(slot));
-    (void)co_await work.until(leading_.loop.now() + timing::kHeartbeatEvery);
-  }
+Job::Options freeing_job(const char* name) {
+  return {.name = name, .every = timing::kHeartbeatEvery, .is_started_by_owner = true};
 }
 
-/// Goes round and round through the namespace's queue. What waits for a dataserver that is away must not keep the space
-/// of other files from being freed.
-Task<void> CutTeller::sweep(Kind kind) {
-  for (InodeNumber after = 0; !leading_.submitter.failure();) {
-    if (board_.size() > kPendingMax / 2) board_.drop_waiting_for(failing_);
-    bool has_news = false;
-    if (board_.size() < kPendingMax) {
-      const Result<std::vector<PendingCuts>> page =
-          co_await leading_.names.without_blocking([&] { return queued(kind, after, page_size(CutBoard::kBatchMax)); });
-      if (!page.ok()) co_return;
-      for (const PendingCuts& file : *page) has_news |= add(file);
-      after = page->size() < page_size(CutBoard::kBatchMax) ? 0 : page->back().inode;
-    }
-    const bool is_in_hurry = after != 0 && has_news && failing_.empty();
-    co_await sleep_for(leading_.loop, is_in_hurry ? Duration(kSweepPause) : Duration(timing::kHeartbeatEvery));
-  }
+const char* why_unrecorded(ErrorCode code) {
+  if (code == ErrorCode::NoSpace) return "is full";
+  if (code == ErrorCode::Unavailable || code == ErrorCode::OutcomeUnknown) return "does not answer";
+  return code == ErrorCode::Ok ? "takes no writes yet" : "refuses to record deletions and truncations";
+}
+
+}  // namespace
+
+CutTeller::CutTeller(Leading& leading, const RestoreGate& gate, SlotCalls& calls)
+    : leading_(leading),
+      gate_(gate),
+      calls_(calls),
+      recorded_(leading.loop),
+      cuts_job_(leading.jobs, freeing_job("freeing-truncations"), [this] { return sweep(Kind::Cut, &cuts_swept_); }),
+      deletions_job_(leading.jobs, freeing_job("freeing-deletions"),
+                     [this] { return sweep(Kind::Deletion, &deletions_swept_); }),
+      finish_job_(leading.jobs, freeing_job("freeing-commit"), [this] { return finish(); }),
+      call_job_(leading.jobs, freeing_job("freeing"), [this] { return call_due(); }) {}
+
+void CutTeller::start() {
+  for (Job* job : {&cuts_job_, &deletions_job_, &finish_job_, &call_job_}) job->start();
+}
+
+Task<Result<Progress>> CutTeller::call_due() {
+  Progress progress;
+  if (!leading_.has_filesystem()) co_return progress;
+  MENDFS_CO_TRY_VOID(refresh_holders());
+  const std::set<Slot> due = board_.due(leading_.loop.now());
+  for (const Slot slot : due)
+    if (calling_.insert(slot).second) scope_.spawn(tell(slot));
+  std::erase_if(waits_, [&](const auto& wait) { return !due.contains(wait.first); });
+  for (const auto& wait : waits_) progress.wait_for(wait.second);
+  co_return progress;
+}
+
+/// Reads the page of the namespace's queue that follows `after`, and begins again after the last page. What waits for a
+/// dataserver that is away must not keep the space of other files from being freed.
+Task<Result<Progress>> CutTeller::sweep(Kind kind, InodeNumber* after) {
+  Progress progress;
+  if (!leading_.has_filesystem()) co_return progress;
+  if (board_.size() > kPendingMax / 2) board_.drop_waiting_for(failing_);
+  if (board_.size() >= kPendingMax) co_return progress;
+  const Result<std::vector<PendingCuts>> page =
+      co_await leading_.names.without_blocking([&] { return queued(kind, *after, page_size(CutBoard::kBatchMax)); });
+  if (!page.ok()) co_return page.error();
+  bool has_news = false;
+  for (const PendingCuts& file : *page) has_news |= add(file);
+  *after = page->size() < page_size(CutBoard::kBatchMax) ? 0 : page->back().inode;
+  if (*after != 0 && has_news && failing_.empty()) progress.pause = kSweepPause;
+  co_return progress;
+}
+
+void CutTeller::announce_recorded() {
+  finish_job_.wake();
+  recorded_.notify_all();
 }
 
 Result<std::vector<PendingCuts>> CutTeller::queued(Kind kind, InodeNumber after, std::size_t count_max) {
@@ -76,7 +105,7 @@ bool CutTeller::add(const PendingCuts& file) {
                                    .before = file.before,
                                    .truncated_at = file.truncated_at,
                                    .is_snapshot = is_snapshot});
-  if (is_news) work_.notify_all();
+  if (is_news) call_job_.wake();
   return is_news;
 }
 
@@ -125,9 +154,11 @@ Task<void> CutTeller::tell(Slot slot) {
   if (leading_.submitter.failure() || !refresh_holders().ok()) co_return;
   if (told.ok() && board_.acknowledge(slot, told->start_id, batch)) {
     failing_.erase(slot);
-    recorded_.notify_all();
+    waits_.erase(slot);
+    announce_recorded();
   } else {
     failing_.insert(slot);
+    waits_[slot] = fmt::format("dataserver {} {}", slot, why_unrecorded(told.code()));
     if (told.code() == ErrorCode::NoSpace) {
       co_await tell_snapshots(slot);
       co_await tell_deletions(slot, batch.through);
@@ -135,7 +166,7 @@ Task<void> CutTeller::tell(Slot slot) {
     co_await sleep_until(leading_.loop, next_try);
   }
   calling_.erase(slot);
-  work_.notify_all();
+  call_job_.wake();
 }
 
 Task<void> CutTeller::tell_snapshots(Slot slot) {
@@ -143,7 +174,7 @@ Task<void> CutTeller::tell_snapshots(Slot slot) {
   if (batch.records.empty()) co_return;
   const Result<protocol::CutsReply> told = co_await send(slot, batch.records, true);
   if (!told.ok() || !refresh_holders().ok()) co_return;
-  if (board_.acknowledge_snapshots(slot, told->start_id, batch)) recorded_.notify_all();
+  if (board_.acknowledge_snapshots(slot, told->start_id, batch)) announce_recorded();
 }
 
 /// A dataserver without a free byte refuses cuts. It still takes deletions, and only they make room for those.
@@ -160,25 +191,25 @@ Task<void> CutTeller::tell_deletions(Slot slot, std::uint64_t behind) {
 }
 
 /// A record stays on the board until the namespace has dropped it: else it would be taken from there again.
-Task<void> CutTeller::finish() {
-  while (!leading_.submitter.failure() && refresh_holders().ok()) {
-    // Also after a while: those that lack something may be no holders any more.
-    auto recorded = recorded_.next();
-    const Time next_look = leading_.loop.now() + timing::kHeartbeatEvery;
-    const std::vector<CutBoard::Item> done = board_.done(page_size(kFinishedAtOnce));
-    std::vector<Task<Result<Outcome>>> commands;
-    commands.reserve(done.size());
-    for (const CutBoard::Item& item : done) {
-      Command::Body body =
-          AcknowledgeCuts{.inode = item.inode, .number = item.record.cuts.number(), .truncated_at = item.truncated_at};
-      if (item.record.deleted) body = ForgetInode{.inode = item.inode};
-      commands.push_back(leading_.submitter.submit(std::move(body)));
-    }
-    (void)co_await all_of(leading_.loop, std::move(commands));
-    for (const CutBoard::Item& item : done) board_.remove(item);
-    if (done.size() < page_size(kFinishedAtOnce)) (void)co_await recorded.until(next_look);
-    if (!done.empty()) co_await turn_for_long(leading_.loop);
+Task<Result<Progress>> CutTeller::finish() {
+  Progress progress;
+  if (!leading_.has_filesystem()) co_return progress;
+  MENDFS_CO_TRY_VOID(refresh_holders());
+  const std::vector<CutBoard::Item> done = board_.done(page_size(kFinishedAtOnce));
+  std::vector<Task<Result<Outcome>>> commands;
+  commands.reserve(done.size());
+  for (const CutBoard::Item& item : done) {
+    Command::Body body =
+        AcknowledgeCuts{.inode = item.inode, .number = item.record.cuts.number(), .truncated_at = item.truncated_at};
+    if (item.record.deleted) body = ForgetInode{.inode = item.inode};
+    commands.push_back(leading_.submitter.submit(std::move(body)));
   }
+  const std::vector<Result<Outcome>> outcomes = co_await all_of(leading_.loop, std::move(commands));
+  for (const Result<Outcome>& outcome : outcomes)
+    if (!outcome.ok()) progress.wait_for(outcome.error().message);
+  for (const CutBoard::Item& item : done) board_.remove(item);
+  progress.has_more = done.size() >= page_size(kFinishedAtOnce);
+  co_return progress;
 }
 
 Result<bool> CutTeller::is_cut_awaited(InodeNumber inode) {

@@ -2,11 +2,14 @@
 // and logs when that is done. Loop thread only.
 #pragma once
 
+#include <map>
 #include <optional>
 #include <set>
+#include <string>
 #include <vector>
 
 #include "env/future.h"
+#include "env/job.h"
 #include "metaserver/cluster/cut_board.h"
 #include "metaserver/cluster/leading.h"
 #include "metaserver/cluster/slot_calls.h"
@@ -17,10 +20,9 @@ namespace mendfs::metaserver {
 
 class CutTeller {
  public:
-  CutTeller(Leading& leading, const RestoreGate& gate, SlotCalls& calls)
-      : leading_(leading), gate_(gate), calls_(calls), work_(leading.loop), recorded_(leading.loop) {}
+  CutTeller(Leading& leading, const RestoreGate& gate, SlotCalls& calls);
 
-  void start() { scope_.spawn(run()); }
+  void start();
   /// The file may have been cut, or deleted: its holders hear of that now. Without this they do a little later.
   void tell_cut(InodeNumber inode) { (void)take(Kind::Cut, inode); }
   void tell_deletion(InodeNumber inode);
@@ -38,14 +40,15 @@ class CutTeller {
   enum class Kind { Cut, Deletion };
   using Question = Result<bool> (CutTeller::*)(InodeNumber);
 
-  Task<void> run();
-  Task<void> sweep(Kind kind);
+  Task<Result<Progress>> call_due();
+  Task<Result<Progress>> sweep(Kind kind, InodeNumber* after);
+  void announce_recorded();
   Task<void> tell(Slot slot);
   Task<void> tell_snapshots(Slot slot);
   Task<void> tell_deletions(Slot slot, std::uint64_t behind);
   Task<Result<protocol::CutsReply>> send(Slot slot, std::vector<protocol::CutRecord> records,
                                          bool frees_snapshots = false);
-  Task<void> finish();
+  Task<Result<Progress>> finish();
   Result<void> refresh_holders();
   Result<std::vector<PendingCuts>> queued(Kind kind, InodeNumber after, std::size_t count_max);
   Result<std::optional<PendingCuts>> take(Kind kind, InodeNumber inode);
@@ -60,10 +63,16 @@ class CutTeller {
   CutBoard board_;
   SharedRing ring_;  // as the board knows it
   std::set<Slot> calling_;
-  std::set<Slot> failing_;  // their last call did not count
-  Signal work_;             // somebody may be due
-  Signal recorded_;         // by some dataserver
-  Scope scope_;             // last: its coroutines use all of the above
+  std::set<Slot> failing_;             // their last call did not count
+  std::map<Slot, std::string> waits_;  // why; unlike `failing_`, this outlasts a change of the replica sets
+  InodeNumber cuts_swept_ = 0;
+  InodeNumber deletions_swept_ = 0;
+  Signal recorded_;  // by some dataserver
+  Scope scope_;
+  Job cuts_job_;
+  Job deletions_job_;
+  Job finish_job_;
+  Job call_job_;
 };
 
 }  // namespace mendfs::metaserver

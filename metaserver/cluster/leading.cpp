@@ -13,7 +13,7 @@ Leading::Leading(Env& its_env, Member& its_member, raft::Term term, Incarnation 
       feed(loop),
       submitter(loop, member, feed, term),
       map(loop, names, submitter),
-      jobs(env, read_only, [this] { return !submitter.failure() && map.state().ok() && map.watch() != nullptr; }) {}
+      jobs(env.loop, env.log) {}
 
 Task<Result<void>> Leading::commit(Command::Body command) {
   const Result<Outcome> outcome = co_await submitter.submit(std::move(command));

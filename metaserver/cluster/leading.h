@@ -5,11 +5,11 @@
 #pragma once
 
 #include "env/env.h"
+#include "env/job.h"
 #include "env/task.h"
 #include "metaserver/cluster/cluster_map.h"
 #include "metaserver/commit/change_feed.h"
 #include "metaserver/commit/incarnation.h"
-#include "metaserver/commit/job.h"
 #include "metaserver/commit/read_only_mode.h"
 #include "metaserver/commit/submitter.h"
 #include "metaserver/group/member.h"
@@ -22,6 +22,8 @@ struct Leading {
 
   /// Logs the command durably and applies it. A refusal is an error too. Whoever needs the reply calls `submitter`.
   Task<Result<void>> commit(Command::Body command);
+  /// Returns false before the first mount, and after this metaserver has failed.
+  bool has_filesystem() { return !submitter.failure() && map.state().ok() && map.watch() != nullptr; }
 
   Env& env;
   Loop& loop;

@@ -453,15 +453,20 @@ class Judge {
 
   /// A job may wait for a file that somebody keeps open, so this is a note. A fault behind it has its own finding.
   void judge_jobs() {
-    for (const answers::JobStatus& job : health_.jobs)
-      if (job.waited_seconds >= kJobWaitShownSeconds)
+    // The findings about missing copies and about drains already say why a repair waits.
+    const bool is_repair_explained = health_.space_missing > 0 || lacks_copies();
+    for (const JobStatus& job : health_.jobs)
+      if (job.waited_seconds >= kJobWaitShownSeconds && !(is_repair_explained && job.name == "replication"))
         add(Note, "files", fmt::format("The job `{}` has waited for {}", job.name, rough_time(job.waited_seconds)),
             fmt::format("The reason: {}. It is retried automatically.", job.waits_for));
   }
 
+  bool lacks_copies() const {
+    return std::ranges::any_of(health_.ranges, [](const Health::Copies& one) { return one.complete < one.wanted; });
+  }
+
   void judge_copies() {
-    const auto is_short = [](const Health::Copies& range) { return range.complete < range.wanted; };
-    if (std::ranges::none_of(health_.ranges, is_short)) return;
+    if (!lacks_copies()) return;
     const bool is_under_way = std::ranges::any_of(health_.dataservers, &Health::Dataserver::is_filling);
     const auto rests = [](const Health::Dataserver& server) { return server.answers && server.rest_seconds; };
     std::string advice =

@@ -62,7 +62,7 @@ struct Health {
   std::vector<Dataserver> dataservers;  // without those that have left
   std::vector<Copies> ranges;
   std::vector<Metaserver> metaservers;
-  std::vector<answers::JobStatus> jobs;
+  std::vector<JobStatus> jobs;
   std::vector<answers::MirrorStatus> received;
   std::uint64_t unreadable_snapshots = 0;  // `received` does not know these
   std::optional<answers::RescueStatus> rescue;

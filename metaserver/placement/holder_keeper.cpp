@@ -36,10 +36,21 @@ bool is_handing_over(const SlotView& view, const RingState& ring) {
 
 }  // namespace
 
+HolderKeeper::HolderKeeper(Leading& leading, Heartbeats& heartbeats)
+    : leading_(leading),
+      heartbeats_(heartbeats),
+      job_(leading.jobs,
+           {.name = "replication",
+            .every = kDecideEvery,
+            .is_started_by_owner = true,
+            .woken_by = &leading.map.changed()},
+           [this] { return step(); }) {}
+
 void HolderKeeper::start(const PlanOptions& options) {
   MENDFS_ASSERT(!plan_.has_value());
   plan_.emplace(options);
-  scope_.spawn(run());
+  awake_at_ = leading_.loop.now();
+  job_.start(kDecideEvery);
 }
 
 std::optional<Duration> HolderKeeper::rest_left(Slot slot) const {
@@ -48,26 +59,29 @@ std::optional<Duration> HolderKeeper::rest_left(Slot slot) const {
   return *until - leading_.loop.now();
 }
 
-Task<void> HolderKeeper::run() {
-  Time awake_at = leading_.loop.now();
-  while (!leading_.submitter.failure()) {
-    auto changed = leading_.map.changed().next();
-    (void)co_await changed.until(leading_.loop.now() + kDecideEvery);
-    const Time before = std::exchange(awake_at, leading_.loop.now());
-    // This process stood still, and everybody seems to be silent: they are asked first.
-    if (awake_at - before > timing::kHeartbeatEvery) {
-      co_await sleep_for(leading_.loop, timing::kHeartbeatEvery);
-      awake_at += timing::kHeartbeatEvery;
-    }
-    if (leading_.read_only.is_on() || leading_.map.watch() == nullptr) continue;
-    const Result<SharedRing> ring = leading_.map.state();
-    if (!ring.ok() || !*ring) continue;
-    heartbeats_.call_new_servers();
-    if (!co_await change_lists(&**ring)) co_await let_go(&**ring);
+Task<Result<Progress>> HolderKeeper::step() {
+  const Time before = std::exchange(awake_at_, leading_.loop.now());
+  // This process stood still, and everybody seems to be silent: they are asked first.
+  if (awake_at_ - before > timing::kHeartbeatEvery) {
+    co_await sleep_for(leading_.loop, timing::kHeartbeatEvery);
+    awake_at_ += timing::kHeartbeatEvery;
   }
+  Progress progress;
+  if (leading_.read_only.is_on() || !leading_.has_filesystem()) co_return progress;
+  MENDFS_CO_TRY(const SharedRing ring, leading_.map.state());
+  if (!ring) co_return progress;
+  heartbeats_.call_new_servers();
+  const Result<bool> has_changed = co_await change_lists(ring.get());
+  if (!has_changed.ok())
+    progress.wait_for("the replica sets cannot be changed: " + has_changed.error().message);
+  else if (!*has_changed)
+    co_await let_go(ring.get());
+  if (!plan_->waits().requests.empty() || plan_->waits().is_at_limit)
+    progress.wait_for("the disks that could take a copy have too little space");
+  co_return progress;
 }
 
-Task<bool> HolderKeeper::change_lists(const RingState* ring) {
+Task<Result<bool>> HolderKeeper::change_lists(const RingState* ring) {
   std::set<Slot> silent = plan_->not_to_be_called();
   std::set<Slot> at_work = silent;
   std::erase_if(at_work, [this](Slot slot) { return rest_left(slot).has_value(); });
@@ -95,10 +109,7 @@ Task<bool> HolderKeeper::change_lists(const RingState* ring) {
   Command::Body body = std::move(command);
   const Result<void> refused = co_await leading_.commit(std::move(body));
   heartbeats_.do_not_call(plan_->not_to_be_called());
-  if (!refused.ok()) {
-    leading_.env.log.warn("the replica sets stay as they are error=\"{}\"", refused.error().message);
-    co_return true;
-  }
+  if (!refused.ok()) co_return refused.error();
   for (const SetHolders::Change& change : changes)
     leading_.env.log.info("a placement group has other replicas range={} before=\"{}\" now=\"{}\"",
                           static_cast<std::uint32_t>(change.range),

@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "env/future.h"
+#include "env/job.h"
 #include "metaserver/cluster/heartbeats.h"
 #include "metaserver/cluster/leading.h"
 #include "metaserver/placement/holder_plan.h"
@@ -16,7 +16,7 @@ namespace mendfs::metaserver {
 
 class HolderKeeper {
  public:
-  HolderKeeper(Leading& leading, Heartbeats& heartbeats) : leading_(leading), heartbeats_(heartbeats) {}
+  HolderKeeper(Leading& leading, Heartbeats& heartbeats);
 
   void start(const PlanOptions& options);
   /// How long the dataserver still stays out of the lists that it has left for its slow disk. Nothing: it does not.
@@ -26,8 +26,8 @@ class HolderKeeper {
   void keep_while(std::function<bool(Slot)> is_needed) { is_needed_ = std::move(is_needed); }
 
  private:
-  Task<void> run();
-  Task<bool> change_lists(const RingState* ring);
+  Task<Result<Progress>> step();
+  Task<Result<bool>> change_lists(const RingState* ring);
   Task<void> let_go(const RingState* ring);
 
   Leading& leading_;
@@ -35,7 +35,8 @@ class HolderKeeper {
   std::optional<HolderPlan> plan_;
   std::function<bool(Slot)> is_needed_ = [](Slot) { return false; };
   PrimaryPlan primary_plan_;
-  Scope scope_;  // last: its coroutines use all of the above
+  Time awake_at_{};  // when the last step began
+  Job job_;
 };
 
 }  // namespace mendfs::metaserver

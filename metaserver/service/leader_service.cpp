@@ -238,7 +238,9 @@ Task<void> LeaderService::begin() {
     parts_->follower.start();
     parts_->snapshots.start();
     // Before a restore has found where the files are now, their rings would seem to be empty.
-    parts_->leading.jobs.start();
+    Leading* const leading = &parts_->leading;
+    leading->jobs.start([leading] { return leading->has_filesystem(); },
+                        [leading] { return leading->read_only.is_on(); });
   } else {
     member_.fail(begun.error());
   }

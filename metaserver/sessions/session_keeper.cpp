@@ -1,5 +1,7 @@
 #include "metaserver/sessions/session_keeper.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <functional>
 
@@ -70,6 +72,21 @@ bool is_any_awaited(const RingState& ring, const RingWatch& watch, Time now) {
 
 }  // namespace
 
+SessionKeeper::SessionKeeper(Leading& leading, const RestoreGate& gate, SlotCalls& calls, Heartbeats& heartbeats,
+                             SpaceMeter& space, CutTeller& cuts, LockKeeper& locks, const RunningClock& clock,
+                             Duration keep_left_open)
+    : leading_(leading),
+      gate_(gate),
+      calls_(calls),
+      heartbeats_(heartbeats),
+      space_(space),
+      cuts_(cuts),
+      locks_(locks),
+      clock_(clock),
+      left_open_for_(keep_left_open),
+      job_(leading.jobs, {.name = "fencing", .every = timing::kSessionLookEvery, .is_started_by_owner = true},
+           [this] { return step(); }) {}
+
 Result<void> SessionKeeper::load() {
   MENDFS_TRY(const std::vector<OpenSessionInfo> sessions, leading_.names.open_sessions());
   for (const OpenSessionInfo& session : sessions) leases_.open(session.session, leading_.loop.now());
@@ -85,7 +102,7 @@ void SessionKeeper::start() {
   for (const SessionId& session : leases_.all()) leading_.feed.audience().expect(session, leading_.loop.now());
   started_at_ = awake_at_ = leading_.loop.now();
   scope_.spawn(watch_time());
-  scope_.spawn(run());
+  job_.start();
 }
 
 Task<Result<void>> SessionKeeper::end_sessions_of_earlier_releases() {
@@ -150,18 +167,25 @@ void SessionKeeper::notice_standstill() {
   awake_at_ = now;
 }
 
-Task<void> SessionKeeper::run() {
-  while (!leading_.submitter.failure()) {
-    co_await end_lapsed();
-    recover_sizes();
-    co_await fit_left_open();
-    co_await give_up_left_open();
-    co_await delete_orphans();
-    co_await sleep_for(leading_.loop, timing::kSessionLookEvery);
-  }
+/// A failure is reported as a wait, because a back-off would delay the fence.
+Task<Result<Progress>> SessionKeeper::step() {
+  Progress progress;
+  if (leading_.submitter.failure()) co_return progress;
+  const Result<void> ended = co_await end_lapsed();
+  if (!ended.ok()) progress.wait_for("a lapsed session cannot be fenced: " + ended.error().message);
+  recover_sizes();
+  co_await fit_left_open();
+  co_await give_up_left_open();
+  co_await delete_orphans();
+  if (newest_fence_ == 0 || are_lapsed_fenced()) co_return progress;
+  const RingWatch& watch = *leading_.map.watch();
+  for (Slot slot = 0; slot < watch.slot_count(); ++slot)
+    if (watch.fence_known(slot) < newest_fence_ && leading_.loop.now() < watch.view(slot).answered + timing::kFenceWait)
+      progress.wait_for(fmt::format("dataserver {} may still take writes of a lapsed session", slot));
+  co_return progress;
 }
 
-Task<void> SessionKeeper::end_lapsed() {
+Task<Result<void>> SessionKeeper::end_lapsed() {
   notice_standstill();
   // No mount is answered until the restore ends, so none can renew.
   if (leading_.member.restored_over() > 0) leases_.renew_all(leading_.loop.now());
@@ -169,8 +193,9 @@ Task<void> SessionKeeper::end_lapsed() {
   for (const SessionId& session : lapsed) {
     record_event(answers::MountEvent::kVanished, session);
     const Result<void> fenced = co_await fence(session, to_keep_for(session));
-    if (!fenced.ok()) co_return;
+    if (!fenced.ok()) co_return fenced;
   }
+  co_return Result<void>();
 }
 
 Task<Result<void>> SessionKeeper::fence(SessionId session, std::vector<InodeNumber> left_open) {

@@ -9,6 +9,7 @@
 
 #include "answers/mount_events.h"
 #include "env/future.h"
+#include "env/job.h"
 #include "metaserver/cluster/cut_teller.h"
 #include "metaserver/cluster/heartbeats.h"
 #include "metaserver/cluster/leading.h"
@@ -28,16 +29,7 @@ class SessionKeeper {
  public:
   /// `keep_left_open`: files without a name are kept so long for a client that has lapsed with them open.
   SessionKeeper(Leading& leading, const RestoreGate& gate, SlotCalls& calls, Heartbeats& heartbeats, SpaceMeter& space,
-                CutTeller& cuts, LockKeeper& locks, const RunningClock& clock, Duration keep_left_open)
-      : leading_(leading),
-        gate_(gate),
-        calls_(calls),
-        heartbeats_(heartbeats),
-        space_(space),
-        cuts_(cuts),
-        locks_(locks),
-        clock_(clock),
-        left_open_for_(keep_left_open) {}
+                CutTeller& cuts, LockKeeper& locks, const RunningClock& clock, Duration keep_left_open);
 
   /// Gives every session a full lease, whenever the metaserver before this one has last heard of it.
   Result<void> load();
@@ -68,10 +60,10 @@ class SessionKeeper {
   Duration lease_left(const SessionId& session) const { return leases_.left(session, leading_.loop.now()); }
 
  private:
-  Task<void> run();
+  Task<Result<Progress>> step();
   Task<void> watch_time();
   void notice_standstill();
-  Task<void> end_lapsed();
+  Task<Result<void>> end_lapsed();
   Task<Result<void>> fence(SessionId session, std::vector<InodeNumber> left_open);
   Task<void> until_recovered(std::uint64_t fence, Time deadline);
   void record_event(const char* what, const SessionId& session);
@@ -107,7 +99,8 @@ class SessionKeeper {
   InodeNumber deleted_up_to_ = 0;
   InodeNumber recovered_up_to_ = 0;
   std::set<RingNumber> recovering_;  // their holders are being asked for sizes
-  Scope scope_;                      // last: its coroutines use all of the above
+  Scope scope_;
+  Job job_;
 };
 
 }  // namespace mendfs::metaserver

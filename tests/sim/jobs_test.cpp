@@ -23,8 +23,8 @@ struct WaitingJobs : FrozenFiles {
   void check_that_none_waits() {
     world.run_for(60s);
     const answers::ClusterStatus status = health();
-    CHECK(status.jobs->size() >= 8);
-    for (const answers::JobStatus& job : *status.jobs) CHECK(job.waits_for.empty());
+    CHECK(status.jobs->size() >= 15);
+    for (const JobStatus& job : *status.jobs) CHECK(job.waits_for.empty());
   }
 };
 
@@ -56,6 +56,27 @@ TEST_CASE_METHOD(WaitingJobs, "the status says why a merge waits", "[jobs]") {
   filesystem->release(handle);
   world.run_for(60s);
   CHECK_THAT(note_on("merges"), Catch::Contains("dataserver 2 does not answer"));
+  cluster.start_all();
+  check_that_none_waits();
+}
+
+TEST_CASE_METHOD(WaitingJobs, "the status says for which dataserver a fence waits", "[jobs]") {
+  // The mount vanishes, and its lease ends 10 s later. A silent dataserver takes writes for 11 s.
+  mount(cluster.new_client()).reset();
+  world.run_for(7s);
+  cluster.data(2).loop().set_paused(true);
+  world.run_for(8s);
+  CHECK_THAT(note_on("fencing"), Catch::Contains("dataserver 2 may still take writes of a lapsed session"));
+  cluster.data(2).loop().set_paused(false);
+  check_that_none_waits();
+}
+
+TEST_CASE_METHOD(WaitingJobs, "the status says why the space of a deleted file is not freed", "[jobs]") {
+  keep_trash(Duration::zero());
+  cluster.data(2).kill();
+  remove("base");
+  world.run_for(60s);
+  CHECK_THAT(note_on("freeing"), Catch::Contains("dataserver 2 does not answer"));
   cluster.start_all();
   check_that_none_waits();
 }

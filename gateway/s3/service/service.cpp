@@ -101,7 +101,7 @@ struct Service::Parts {
   Expiry expiry;
 };
 
-Service::Service(Tree& tree, Uploads& uploads, Accounts& accounts, Threads& threads, Logger& log,
+Service::Service(JobRunner& jobs, Tree& tree, Uploads& uploads, Accounts& accounts, Threads& threads, Logger& log,
                  client::LoadMeter& load, Names names)
     : tree_(tree),
       uploads_(uploads),
@@ -109,7 +109,7 @@ Service::Service(Tree& tree, Uploads& uploads, Accounts& accounts, Threads& thre
       threads_(threads),
       load_(load),
       names_(std::move(names)),
-      parts_(new Parts{Records(tree), SortedFolders(tree, threads), TrashedKeys(), Expiry(tree, accounts, log)}),
+      parts_(new Parts{Records(tree), SortedFolders(tree, threads), TrashedKeys(), Expiry(jobs, tree, accounts, log)}),
       server_(tree.loop(), log, *this) {}
 
 Service::~Service() = default;

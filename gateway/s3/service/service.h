@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "env/job.h"
 #include "env/threads.h"
 #include "gateway/files/account.h"
 #include "gateway/files/upload.h"
@@ -22,8 +23,8 @@ struct Names {
 class Service final : private HttpHandler {
  public:
   /// `tree` and `uploads` are the gateway's own, not a user's.
-  Service(Tree& tree, Uploads& uploads, Accounts& accounts, Threads& threads, Logger& log, client::LoadMeter& load,
-          Names names);
+  Service(JobRunner& jobs, Tree& tree, Uploads& uploads, Accounts& accounts, Threads& threads, Logger& log,
+          client::LoadMeter& load, Names names);
   ~Service() override;
 
   /// Begins to serve, and to remove uploads that have expired. The network outlives the service.

@@ -16,7 +16,6 @@ namespace {
 
 constexpr std::chrono::nanoseconds kUploadIdleMax = std::chrono::days(7);
 constexpr Duration kExpireEvery = std::chrono::hours(1);
-constexpr Duration kAskForUsersAgain = std::chrono::seconds(5);
 /// This extended attribute holds the folder's mtime in nanoseconds, and the seconds for which gateways have seen it.
 constexpr const char* kIdleName = "user.mendfs.idle";
 
@@ -74,20 +73,26 @@ Task<Result<void>> remove_expired(Tree* tree, InodeNumber bucket, const protocol
 
 }  // namespace
 
-Task<void> Expiry::run() {
-  while (true) {
-    const Result<std::vector<Account>> accounts = co_await accounts_.all();
-    for (std::size_t i = 0; accounts && i < accounts->size(); ++i) co_await sweep((*accounts)[i]);
-    last_round_ = std::exchange(this_round_, {});
-    const Duration pause = accounts ? kExpireEvery : kAskForUsersAgain;
-    co_await sleep_for(tree_.loop(), pause);
-  }
+Expiry::Expiry(JobRunner& jobs, Tree& tree, Accounts& accounts, Logger& log)
+    : tree_(tree),
+      accounts_(accounts),
+      log_(log),
+      job_(jobs, {.name = "expired-uploads", .every = kExpireEvery, .is_started_by_owner = true},
+           [this] { return step(); }) {}
+
+Task<Result<Progress>> Expiry::step() {
+  MENDFS_CO_TRY(const std::vector<Account> accounts, co_await accounts_.all());
+  Progress progress;
+  for (const Account& account : accounts) co_await sweep(account, &progress);
+  last_round_ = std::exchange(this_round_, {});
+  co_return progress;
 }
 
 /// What cannot be read or removed now is tried again the next time.
-Task<void> Expiry::sweep(Account account) {
+Task<void> Expiry::sweep(Account account, Progress* progress) {
   Tree home(tree_, account.user, account.home);
   const Result<std::vector<protocol::Dentry>> buckets = co_await list_buckets(home);
+  if (buckets.code() == ErrorCode::Unavailable) progress->wait_for("the filesystem is unavailable");
   if (!buckets) co_return;
   for (const protocol::Dentry& bucket : *buckets) {
     const Result<std::vector<protocol::Dentry>> folders = co_await upload_folders(home, bucket.name);
@@ -100,6 +105,8 @@ Task<void> Expiry::sweep(Account account) {
       if (removed)
         log_.info("an unfinished upload has expired user={} bucket={} upload={}", account.name, bucket.name,
                   folder.name);
+      else
+        progress->wait_for(fmt::format("an expired upload cannot be removed: {}", to_string(removed.code())));
     }
   }
 }

@@ -6,14 +6,15 @@
 #include <map>
 
 #include "base/logger.h"
+#include "env/job.h"
 #include "gateway/files/account.h"
 
 namespace mendfs::gateway::s3 {
 
 class Expiry {
  public:
-  Expiry(Tree& tree, Accounts& accounts, Logger& log) : tree_(tree), accounts_(accounts), log_(log) {}
-  void start() { scope_.spawn(run()); }
+  Expiry(JobRunner& jobs, Tree& tree, Accounts& accounts, Logger& log);
+  void start() { job_.start(); }
 
  private:
   /// At the time `at`, a folder had been seen with this mtime for `length`.
@@ -23,8 +24,8 @@ class Expiry {
     Time at{};
   };
 
-  Task<void> run();
-  Task<void> sweep(Account account);
+  Task<Result<Progress>> step();
+  Task<void> sweep(Account account, Progress* progress);
   Task<Duration> count_idle_time(protocol::Attributes folder);
 
   Tree& tree_;
@@ -32,7 +33,7 @@ class Expiry {
   Logger& log_;
   std::map<InodeNumber, Idle> last_round_;
   std::map<InodeNumber, Idle> this_round_;
-  Scope scope_;  // last: its coroutine uses all of the above
+  Job job_;
 };
 
 }  // namespace mendfs::gateway::s3

@@ -11,11 +11,19 @@
 
 namespace mendfs::test {
 
+struct RebuildWithRunner {
+  RebuildWithRunner(Env& env, store::BlockStore& store, replication::Replica& replica)
+      : jobs(env.loop, env.log), work(env, jobs, store, replica) {}
+
+  JobRunner jobs;
+  rebuild::Rebuild work;
+};
+
 /// `known`: whether the metaserver knows of each start at once.
 inline void attach_rebuild(Ring& ring, bool known = true) {
   ring.attach = [known](Env& env, store::BlockStore& store, replication::Replica& replica) -> std::shared_ptr<void> {
-    auto rebuild = std::make_shared<rebuild::Rebuild>(env, store, replica);
-    if (known) rebuild->set_start_known();
+    auto rebuild = std::make_shared<RebuildWithRunner>(env, store, replica);
+    if (known) rebuild->work.set_start_known();
     return rebuild;
   };
   for (Slot slot = 0; slot < 3; ++slot) {
@@ -25,7 +33,11 @@ inline void attach_rebuild(Ring& ring, bool known = true) {
 }
 
 inline rebuild::Rebuild& rebuild_of(Ring& ring, Slot slot) {
-  return *std::static_pointer_cast<rebuild::Rebuild>(ring.server(slot).attached);
+  return std::static_pointer_cast<RebuildWithRunner>(ring.server(slot).attached)->work;
+}
+
+inline JobStatus rebuild_job_of(Ring& ring, Slot slot) {
+  return std::static_pointer_cast<RebuildWithRunner>(ring.server(slot).attached)->jobs.states().at(0);
 }
 
 inline void wipe(Ring& ring, Slot slot) {

@@ -129,9 +129,13 @@ TEST_CASE("an emptied dataserver takes nothing from others before the metaserver
   ring.start(1, false);
   ring.world.run_for(20s);
   CHECK(ring.read(1, 10, 1)->state == BlockState::Unknown);
+  CHECK(rebuild_job_of(ring, 1).waits_for == "the metaserver has not heard of this start yet");
+  CHECK(rebuild_job_of(ring, 1).waited_seconds >= 10);
   rebuild_of(ring, 1).set_start_known();
   REQUIRE(ring.until_complete(1));
   check_files(ring, 1, 1, 12);
+  ring.world.run_for(2s);
+  CHECK(rebuild_job_of(ring, 1).waits_for.empty());
 }
 
 TEST_CASE("while it is rebuilt a dataserver does not know, and takes writes", "[rebuild]") {

@@ -184,6 +184,8 @@ TEST_CASE_METHOD(TwoServers, "a scrub says why it has not checked all", "[datase
   SECTION("a segment is gone") {
     REQUIRE(process(1).disk().remove_now(store::segment_file_name(2)).ok());
     CHECK_THAT(unchecked(), Catch::Contains("a file of its store is missing"));
+    world.run_for(1s);
+    CHECK(process(1).log().contains("a job waits job=scrub reason=\"a file of its store is missing"));
   }
   SECTION("it was taken off the lists") {
     protocol::HeartbeatRequest request = heartbeat(1);

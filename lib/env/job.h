@@ -1,21 +1,22 @@
-// The leader's work in the background. A job only says how to do one step. The runner calls it again and again, pauses
-// in between, backs off after errors, and logs. It knows since when and why each job waits. `mend status`, the metrics
-// and an alert show that for every job, so a new one needs nothing but a Job. Loop thread only.
+// Work in the background. A job only says how to do one step. The runner calls that step again and again, pauses in
+// between, backs off after errors, and logs. It knows since when and why each job waits, which the program's metrics
+// show, and for the leader also `mend status`. Loop thread only.
 #pragma once
 
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
-#include "answers/cluster_status.h"
 #include "base/error.h"
-#include "env/env.h"
+#include "base/job_status.h"
+#include "base/logger.h"
 #include "env/future.h"
+#include "env/loop.h"
 #include "env/task.h"
-#include "metaserver/commit/read_only_mode.h"
 
-namespace mendfs::metaserver {
+namespace mendfs {
 
 /// What a step has come to. A job may have more to do while other work of it waits.
 struct Progress {
@@ -23,8 +24,12 @@ struct Progress {
   bool has_more = false;
   /// Says to an operator why work that is due cannot be done, as in "dataserver 2 does not answer". It names no file.
   std::string waits_for = {};
+  /// Replaces the job's usual pause after this step.
+  std::optional<Duration> pause = {};
 
-  /// Takes in one piece of the step: whether there is more of it, or why it waits. It keeps a few different reasons.
+  /// Adds a reason to `waits_for`, which keeps a few different ones.
+  void wait_for(const std::string& reason);
+  /// Takes in one piece of the step: whether there is more of it, or why it waits.
   void add(const Result<bool>& piece);
 };
 
@@ -32,21 +37,22 @@ class Job;
 
 class JobRunner {
  public:
-  /// No step begins unless `is_ready` says that there is a filesystem to work on.
-  JobRunner(Env& env, const ReadOnlyMode& read_only, std::function<bool()> is_ready);
+  JobRunner(Loop& loop, Logger& log) : loop_(loop), log_(log) {}
 
-  /// Each job does its first step now. Call it once, when clients may ask and a restore is over.
-  void start();
+  /// Starts the jobs that their owners do not start. Their steps begin only while `is_ready` says that there is a
+  /// filesystem to work on. Call it once.
+  void start(std::function<bool()> is_ready, std::function<bool()> is_read_only);
   /// Lists all jobs in the order of their names.
-  std::vector<answers::JobStatus> states() const;
+  std::vector<JobStatus> states() const;
 
  private:
   friend class Job;
-  Task<void> run(Job& job);
+  Task<void> run(Job& job, Duration delay);
 
-  Env& env_;
-  const ReadOnlyMode& read_only_;
+  Loop& loop_;
+  Logger& log_;
   std::function<bool()> is_ready_;
+  std::function<bool()> is_read_only_;
   std::map<std::string, Job*> jobs_;
 };
 
@@ -60,8 +66,13 @@ class Job {
     Duration every{};
     /// Other jobs rest then. That is not told as a wait, since it has an alert of its own.
     bool runs_while_read_only = false;
+    /// The owner calls start(). The runner's conditions do not apply, so the step decides whether it may work.
+    bool is_started_by_owner = false;
+    /// This signal takes the place of wake(). It ends a pause, but has no effect during a step.
+    Signal* woken_by = nullptr;
   };
-  /// An error stops the whole step. A piece that fails while others go on is a wait: see Progress::add().
+  /// An error stops the whole step. A piece that fails while others go on is a wait: see Progress::add(). A job that
+  /// must keep its pace reports its errors as waits too.
   using Step = std::function<Task<Result<Progress>>()>;
 
   Job(JobRunner& runner, Options options, Step step);
@@ -69,6 +80,8 @@ class Job {
   Job& operator=(const Job&) = delete;
   ~Job();
 
+  /// The first step begins after a pause of `delay`. Requires: `is_started_by_owner`, and no earlier call.
+  void start(Duration delay = {});
   /// Ends the present pause, or the one after the present step.
   void wake() { woken_.notify_all(); }
   /// A long step pauses with this, so that wake() reaches it.
@@ -90,4 +103,4 @@ class Job {
   Scope scope_;  // last: its coroutine uses all of the above
 };
 
-}  // namespace mendfs::metaserver
+}  // namespace mendfs
