@@ -43,6 +43,7 @@ Result<fuse::MountPlan> make_plan(const fuse::WorkerSetup& setup) {
   plan.client.root_uid = ::getuid();
   plan.client.root_gid = ::getgid();
   plan.client.client_name = client_name(setup.mountpoint);
+  plan.client.client_kind = answers::ClientKind::Mount;
   plan.client.timeout = plan.options.timeout;
   plan.client.sync = plan.options.sync;
   // The kernel refuses changes itself, until it is told otherwise (mount -o remount,rw).

@@ -80,7 +80,7 @@ Task<Result<bool>> has_own_settings(Tree* tree, const protocol::Attributes* fold
   using protocol::folder_op::ListSnapshots;
   using protocol::folder_op::Measure;
   const auto setting_of = [](const protocol::Attributes* one) {
-    return std::tuple(one->layout.copy_count, one->layout.block_size, one->layout.stripe_size(), one->audit);
+    return std::tuple(one->layout.copy_count, one->layout.block_size, one->layout.stripe_size(), one->inherited);
   };
   if (setting_of(folder) != setting_of(parent)) co_return true;
   if (folder->layout.ring != parent->layout.ring) {

@@ -64,12 +64,12 @@ Task<std::vector<Path>> Sweeper::find_drafts() {
   co_return drafts;
 }
 
-Task<Result<std::set<std::string>>> Sweeper::living(std::string word) {
+Task<Result<std::set<std::string>>> Sweeper::living(std::string kind) {
   MENDFS_CO_TRY(const auto status,
                 rpc::from_answer<answers::ClusterStatus>(co_await cluster_.ask_metaserver("ring.status")));
   std::set<std::string> marks;
   for (const answers::Session& session : status.sessions)
-    if (session.client.find(word) != std::string::npos) marks.insert(draft_mark(session.client));
+    if (kind.empty() || session.kind == kind) marks.insert(draft_mark(session.client));
   co_return marks;
 }
 
@@ -94,7 +94,7 @@ Task<std::vector<Path>> Sweeper::remove_abandoned(std::vector<Path> drafts) {
 
 Task<Result<Progress>> Sweeper::step() {
   Progress progress;
-  Result<std::set<std::string>> gateways = co_await living(":gateway on ");
+  Result<std::set<std::string>> gateways = co_await living("gateway");
   if (gateways) {
     const bool must_search = !gateways_ || !std::ranges::includes(*gateways, *gateways_);
     gateways_ = std::move(*gateways);

@@ -26,8 +26,8 @@ class Sweeper {
   Task<std::vector<Path>> find_drafts();
   /// Returns the drafts that are still there.
   Task<std::vector<Path>> remove_abandoned(std::vector<Path> drafts);
-  /// Marks of the clients whose name has this word; an error: the metaserver does not answer.
-  Task<Result<std::set<std::string>>> living(std::string word);
+  /// Returns the marks of the clients of this kind, or of all if it is empty. Fails if no metaserver answers.
+  Task<Result<std::set<std::string>>> living(std::string kind);
 
   Tree tree_;
   Cluster& cluster_;

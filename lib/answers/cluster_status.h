@@ -9,6 +9,7 @@
 
 #include "answers/dataserver_status.h"
 #include "answers/events.h"
+#include "base/job_status.h"
 
 namespace mendfs::answers {
 
@@ -261,19 +262,6 @@ struct RescueStatus {
     v("dataservers", dataservers);
     v("behind_seconds", behind_seconds);
     v("trouble", trouble);
-  }
-};
-
-struct JobStatus {
-  std::string name;
-  std::string waits_for;             // empty while it works, has nothing to do, or rests in read-only mode
-  std::uint64_t waited_seconds = 0;  // without a break, whatever the reasons were
-
-  template <class V>
-  void fields(V& v) {
-    v("name", name);
-    v("waits_for", waits_for);
-    v("waited_seconds", waited_seconds);
   }
 };
 

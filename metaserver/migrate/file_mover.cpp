@@ -65,7 +65,7 @@ Task<void> FileMover::begin() {
   const Result<std::vector<OpenSessionInfo>> open = leading_.names.open_sessions();
   if (!open.ok()) co_return;
   for (const OpenSessionInfo& session : *open)
-    if (session.client_name == kMoverName) (void)co_await sessions_.close(session.session);
+    if (session.client_kind == answers::ClientKind::Migration) (void)co_await sessions_.close(session.session);
   // A restore may have taken write marks. After this time, each mount has set them again or has lost its session.
   const Result<bool> are_back = leading_.names.are_marks_back();
   if (!are_back.ok() || !*are_back) co_await sleep_for(leading_.loop, timing::kSessionLease + timing::kSessionRenew);
@@ -78,6 +78,7 @@ Task<Result<void>> FileMover::mount() {
   MENDFS_CO_TRY(Address self, parse_address(leading_.incarnation.self));
   options.metaservers.push_back(std::move(self));
   options.client_name = kMoverName;
+  options.client_kind = answers::ClientKind::Migration;
   options.timeout = kMoverPatience;
   options.noatime = true;
   options.audit = false;

@@ -312,8 +312,7 @@ Task<Result<void>> LeaderService::begin_epoch() {
 Task<std::string> LeaderService::submit(std::string packed) {
   Result<Command> command = decode_command(packed);
   protocol::ControlReply reply{.code = ErrorCode::Malformed, .message = "no change that may be passed on", .body = {}};
-  const bool is_known = command.ok() && (std::holds_alternative<UpdateVersion>(command->body) ||
-                                         std::holds_alternative<KeepBytes>(command->body));
+  const bool is_known = command.ok() && traits_of(command->body).has(Special::Forwarded);
   if (!is_known) co_return pack(reply);
   Result<Outcome> outcome = co_await parts_->leading.submitter.submit(std::move(command->body));
   if (outcome.ok())

@@ -113,10 +113,11 @@ Task<Result<void>> SessionKeeper::end_sessions_of_earlier_releases() {
   co_return Result<void>();
 }
 
-Task<Result<void>> SessionKeeper::open(SessionId session, std::string client_name, SessionId follows, Release release) {
+Task<Result<void>> SessionKeeper::open(OpenSession command) {
+  const SessionId session = command.session;
+  const SessionId follows = command.follows;
   MENDFS_ASSERT(!session.is_zero());  // zero stands for the metaserver itself
-  Command::Body body = OpenSession{
-      .session = session, .client_name = std::move(client_name), .follows = follows, .release = std::move(release)};
+  Command::Body body = std::move(command);
   MENDFS_CO_TRY_VOID(co_await leading_.commit(std::move(body)));
   leases_.open(session, leading_.loop.now());
   // Should it lapse before it could answer, they are kept for the next one.
@@ -256,7 +257,7 @@ void SessionKeeper::record_event(const char* what, const SessionId& session) {
   const Result<std::vector<OpenSessionInfo>> sessions = leading_.names.open_sessions();
   if (!sessions.ok()) return;
   const auto found = std::ranges::find(*sessions, session, &OpenSessionInfo::session);
-  if (found == sessions->end() || !answers::is_mount(found->client_name)) return;
+  if (found == sessions->end() || found->client_kind != answers::ClientKind::Mount) return;
   if (events_.events.size() == kMountEventsMax) events_.events.erase(events_.events.begin());
   events_.events.push_back({leading_.loop.wall_now(), what, found->client_name});
   ++events_.counts[what];

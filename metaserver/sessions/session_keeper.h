@@ -40,8 +40,7 @@ class SessionKeeper {
   Task<Result<void>> end_sessions_of_earlier_releases();
 
   bool is_open(const SessionId& session) const { return leases_.is_open(session); }
-  /// `follows`: the session of the same client that lapsed, or zero.
-  Task<Result<void>> open(SessionId session, std::string client_name, SessionId follows, Release release);
+  Task<Result<void>> open(OpenSession command);
   Task<Result<void>> close(SessionId session);
   /// As protocol::TakeOverRequest. Unavailable: the fence does not hold yet.
   Task<Result<void>> take_over(SessionId heir, SessionId before);

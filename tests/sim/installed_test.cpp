@@ -74,7 +74,7 @@ TEST_CASE("new files of an installed cluster have the settings of mend init and 
   CHECK(lab.cluster.lists().find(range_of(0, file->layout))->write_min == lab.settings.redundancy.write_min);
   CHECK(file->layout.block_size == lab.settings.block_size);
   CHECK(file->layout.stripe_size() == lab.settings.stripe_size);
-  CHECK(file->audit == lab.settings.audit);
+  CHECK(file->inherited.audit == lab.settings.audit);
   const auto root = run(lab.world, lab.filesystem->ask_folder(folder_request(folder_op::Measure{})));
   REQUIRE(root.ok());
   CHECK(root->trash == lab.settings.trash.count());

@@ -40,7 +40,7 @@ TEST_CASE_METHOD(StripedFiles, "a file within one stripe is read from one disk, 
   set(0, 0, false);
   CHECK(count_disks_read_for("base") == 1);
   protocol::Attributes after = attributes("base");
-  CHECK_FALSE(after.audit);
+  CHECK_FALSE(after.inherited.audit);
   CHECK(after.data() == before.data());
   CHECK(after.ctime == before.ctime);
 }
@@ -115,7 +115,7 @@ TEST_CASE_METHOD(StripedFiles, "a folder keeps only that part of its setting whi
   world.run_for(60s);
   const auto setting = [&](const char* path) {
     const protocol::Attributes folder = *find(path);
-    return std::tuple(folder.layout.copy_count, folder.layout.stripe_blocks, folder.audit);
+    return std::tuple(folder.layout.copy_count, folder.layout.stripe_blocks, folder.inherited.audit);
   };
   CHECK(setting("/copies") == std::tuple(1U, 8U, true));
   CHECK(setting("/audit") == std::tuple(3U, 8U, false));

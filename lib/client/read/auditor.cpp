@@ -71,7 +71,8 @@ void Auditor::mend_bad(InodeNumber inode, const ReadGather& gather) {
 void Auditor::check(const File& file, const ReadGather& gather, std::uint64_t change_count) {
   last_read_ = loop_.now();
   mend_bad(file->inode, gather);
-  const auto audited = asks_ && file->attributes().audit ? ReadGather::Audited::All : ReadGather::Audited::Missing;
+  const bool audits_all = asks_ && file->attributes().inherited.audit;
+  const auto audited = audits_all ? ReadGather::Audited::All : ReadGather::Audited::Missing;
   for (AuditQuestion& question : gather.audit_questions(audited))
     add({last_read_, file, gather.file(), change_count, std::move(question), Item::Of::Read});
 }

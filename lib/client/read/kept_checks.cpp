@@ -26,7 +26,8 @@ Task<void> KeptChecks::run() {
     const Time begun = loop_.now();
     const std::unordered_map<InodeNumber, Time> round = std::exchange(waiting_, {});
     for (const auto& [inode, opened] : round)
-      if (const File file = inodes_.find(inode); file && file->attributes().audit) co_await check_fetched(file, opened);
+      if (const File file = inodes_.find(inode); file && file->attributes().inherited.audit)
+        co_await check_fetched(file, opened);
     co_await sleep_for(loop_, begun + timing::kKeptCheckEvery - loop_.now());
   }
   is_running_ = false;

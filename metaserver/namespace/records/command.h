@@ -334,7 +334,7 @@ struct Command {
       DeleteInode, DropDeleted, DropTrash, EndCensus, EndFollowing, EndLocks, EndMerge, EndRestore, EndRings,
       FenceSession, ForgetInode, GrantTerm, HoldSnapshot, KeepBytes, LapseSession, LimitCopies, LogRunningTime,
       MakeCluster, MakeCopy, MoveData, MoveSlot, OpenSession, RaiseLevel, RecoverSize, RemoveServer, RenewRings,
-      RestoreTrash, RestoreVersion, SetAttributes, SetAudit, SetFolder, SetHolders, SetLeaving, SetLocation,
+      RestoreTrash, RestoreVersion, SetAttributes, SetInherited, SetFolder, SetHolders, SetLeaving, SetLocation,
       SetManyLeaving, SetPool, SetRedundancy, SetSchedule, SettleCopy, TakeData, TakePlace, TakeRing, TakeSnapshot,
       ThawFile, TidyLayer, TrashOrphans, UpdateVersion, protocol::AbandonRequest, protocol::ClaimLocksRequest,
       protocol::CloneRequest, protocol::KnownRenameRequest, protocol::LinkRequest, protocol::LockRequest,

@@ -6,6 +6,7 @@
 #include <optional>
 #include <vector>
 
+#include "block/inherited_settings.h"
 #include "block/types.h"
 #include "metaserver/namespace/records/command_traits.h"
 
@@ -26,15 +27,15 @@ struct MakeCopy {
   }
 };
 
-/// Sets Attributes::audit of a file. No time changes, so a backup does not take the file for changed.
-struct SetAudit {
+/// Sets Attributes::inherited of a file. No time changes, so a backup does not take the file for changed.
+struct SetInherited {
   static constexpr CommandTraits kTraits{79, 18, Affects::Files, Announce::Later, Quotas::Ignored, Special::None};
   InodeNumber file = 0;
-  bool audit = true;
+  InheritedSettings inherited = {};
   template <class V>
   void fields(V& v) {
     v("file", file);
-    v("audit", audit);
+    inherited.fields(v, 18);
   }
 };
 

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "block/holders.h"
+#include "block/inherited_settings.h"
 #include "block/types.h"
 #include "metaserver/namespace/records/command_traits.h"
 #include "metaserver/namespace/records/pool_commands.h"
@@ -233,7 +234,7 @@ struct SetRedundancy {
   std::uint32_t write_min = kCopyCountDefault;
   std::vector<Slot> servers;
   std::uint32_t stripe_blocks = 1;
-  bool audit = true;
+  InheritedSettings inherited = {};
   template <class V>
   void fields(V& v) {
     v("directory", directory);
@@ -242,7 +243,7 @@ struct SetRedundancy {
     v("write_min", write_min);
     v("servers", servers);
     v.since(18, "stripe_blocks", stripe_blocks);
-    v.since(18, "audit", audit);
+    inherited.fields(v);
   }
 };
 

@@ -3,14 +3,13 @@
 
 #include <cstdint>
 
+#include "metaserver/namespace/records/command_traits.h"
 #include "metaserver/namespace/records/folder_records.h"
 #include "metaserver/namespace/records/inode_record.h"
 #include "metaserver/namespace/records/state.h"
 #include "metaserver/namespace/tables/context.h"
 
 namespace mendfs::metaserver {
-
-enum class Quotas { Obeyed, Ignored };
 
 /// Call this once, at the end of each command. OverQuota: the command adds to a directory beyond its quota.
 Result<void> update_sums(Context& context, Quotas quotas);

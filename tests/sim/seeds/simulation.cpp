@@ -919,7 +919,7 @@ class Run {
     else if (file->layout.copy_count != kept.copies || file->layout.block_size != kept.block_size)
       journal_.fail(fmt::format("{} has {} copies in blocks of {} bytes, and its folder says {} and {}", name,
                                 file->layout.copy_count, file->layout.block_size, kept.copies, kept.block_size));
-    else if (file->layout.stripe_size() != kept.stripe_size || file->audit != kept.audit)
+    else if (file->layout.stripe_size() != kept.stripe_size || file->inherited.audit != kept.audit)
       journal_.fail(name + " has another stripe or audit than its folder");
   }
 

@@ -196,7 +196,7 @@ Result<Attributes> FakeMetaserver::handle(const MakeRequest& request) {
   attributes.layout = {names_.ring, columns, static_cast<std::uint32_t>(attributes.inode % columns), names_.block_size,
                        cluster_.lists.find(first)->copy_count};
   attributes.layout.stripe_blocks = names_.stripe_blocks;
-  attributes.audit = names_.audit;
+  attributes.inherited.audit = names_.audit;
   names_.inodes[attributes.inode] = attributes;
   names_.names[request.name] = attributes.inode;
   if (request.open_for_write) names_.marks.insert({attributes.inode, request.call.session});

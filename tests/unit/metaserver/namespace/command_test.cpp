@@ -95,7 +95,7 @@ std::vector<Command> one_of_each() {
       LogRunningTime{5},
       AcceptRestore{},
       EndRestore{},
-      SetAudit{5, false},
+      SetInherited{5, {false}},
       ChangeShare{ChangeShare::Change::Resume, {"id", "hash", "/a", true, 1, 5, 6, {7}, 8, 9, 10}, 11},
       HoldSnapshot{5, {6, 7}}};
   REQUIRE(bodies.size() == std::variant_size_v<Command::Kinds>);

@@ -226,7 +226,7 @@ class NamespaceFixture {
                        .write_min = chosen.write_min,
                        .servers = {},
                        .stripe_blocks = chosen.stripe_blocks,
-                       .audit = chosen.audit};
+                       .inherited = {.audit = chosen.audit}};
     for (Slot slot = 0; slot < kDataservers; ++slot) root.servers.push_back(slot);
     REQUIRE(apply(root).code == ErrorCode::Ok);
     REQUIRE(apply(EndFollowing{.folder = kRootInode, .since = names->applied_index()}).code == ErrorCode::Ok);
