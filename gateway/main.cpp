@@ -11,7 +11,6 @@
 #include "env/posix/network/tls_network.h"
 #include "env/posix/posix_world.h"
 #include "env/posix/sockets/time_client.h"
-#include "env/posix/system/capabilities.h"
 #include "env/posix/system/kernel_clock.h"
 #include "env/posix/system/posix_threads.h"
 #include "env/posix/system/service_manager.h"
@@ -38,7 +37,6 @@ std::string client_name(const Address& address) {
 
 Task<void> start(gateway::Gateway* gateway, PosixLoop* loop, int* exit_code) {
   const Result<void> started = co_await gateway->start();
-  give_up_low_ports();
   if (started) co_return tell_service_manager();
   *exit_code = cli::report("gateway", started.error());
   loop->stop();

@@ -12,7 +12,6 @@ namespace {
 static_assert(std::endian::native == std::endian::little, "integers are copied to the wire as they are in memory");
 
 constexpr std::array<char, 4> kMagic{'M', 'F', 'R', '1'};
-constexpr std::array<char, 4> kSharedMagic{'M', 'F', 'S', '1'};
 constexpr std::size_t kHeaderSizeAt = 4;
 constexpr std::size_t kHeaderChecksumAt = 8;
 constexpr std::size_t kDataSizeAt = 16;
@@ -34,17 +33,12 @@ std::uint32_t prefix_checksum(ByteView bytes) {
   return static_cast<std::uint32_t>(checksum64(bytes.first(kPrefixChecksumAt)));
 }
 
-bool begins_with(ByteView bytes, const std::array<char, 4>& magic) {
-  return std::memcmp(bytes.data(), magic.data(), magic.size()) == 0;
-}
-
 }  // namespace
 
-std::array<std::byte, kFramePrefixSize> encode_frame_prefix(ByteView header, std::size_t data_size, FrameIn in) {
+std::array<std::byte, kFramePrefixSize> encode_frame_prefix(ByteView header, std::size_t data_size) {
   MENDFS_ASSERT(header.size() <= kFrameHeaderSizeMax && data_size <= kFrameDataSizeMax);
   std::array<std::byte, kFramePrefixSize> bytes;
-  const std::array<char, 4>& magic = in == FrameIn::Stream ? kMagic : kSharedMagic;
-  std::memcpy(bytes.data(), magic.data(), magic.size());
+  std::memcpy(bytes.data(), kMagic.data(), kMagic.size());
   store(bytes, kHeaderSizeAt, static_cast<std::uint32_t>(header.size()));
   store(bytes, kHeaderChecksumAt, checksum64(header));
   store(bytes, kDataSizeAt, static_cast<std::uint32_t>(data_size));
@@ -54,13 +48,11 @@ std::array<std::byte, kFramePrefixSize> encode_frame_prefix(ByteView header, std
 
 Result<FramePrefix> decode_frame_prefix(ByteView bytes) {
   MENDFS_ASSERT(bytes.size() == kFramePrefixSize);
-  const bool is_shared = begins_with(bytes, kSharedMagic);
-  if (!is_shared && !begins_with(bytes, kMagic))
+  if (std::memcmp(bytes.data(), kMagic.data(), kMagic.size()) != 0)
     return Error{ErrorCode::Malformed, "these bytes are not a frame of mendfs, or of another version"};
   if (load<std::uint32_t>(bytes, kPrefixChecksumAt) != prefix_checksum(bytes))
     return Error{ErrorCode::Malformed, "a frame's prefix is damaged"};
   FramePrefix prefix;
-  prefix.in = is_shared ? FrameIn::SharedMemory : FrameIn::Stream;
   prefix.header_size = load<std::uint32_t>(bytes, kHeaderSizeAt);
   prefix.header_checksum = load<std::uint64_t>(bytes, kHeaderChecksumAt);
   prefix.data_size = load<std::uint32_t>(bytes, kDataSizeAt);

@@ -1,15 +1,12 @@
 // The fixed prefix of a frame on the wire (docs/internals/protocol.md, "Frames"). Pure; any thread.
 //
 //   offset  size
-//     0      4   magic "MFR1": protocol and version of the framing; "MFS1" for a frame in shared memory
+//     0      4   magic "MFR1": protocol and version of the framing
 //     4      4   size of the header that follows, at most kFrameHeaderSizeMax
 //     8      8   XXH3 of the header
 //    16      4   size of the data after the header, at most kFrameDataSizeMax
 //    20      4   low half of the XXH3 of bytes 0..19
 //    24          the header, then the data
-//
-// Of a frame in shared memory, which both ends see, only the place follows, in kFramePlaceSize bytes: the data lies
-// there, and the header behind it.
 //
 // Little-endian. The prefix has a checksum of its own, so that damaged sizes are seen before memory is taken for them.
 // The data has none here: the message in the header says what guards it.
@@ -25,12 +22,8 @@
 namespace mendfs {
 
 constexpr std::size_t kFramePrefixSize = 24;
-constexpr std::size_t kFramePlaceSize = 4;
-
-enum class FrameIn { Stream, SharedMemory };
 
 struct FramePrefix {
-  FrameIn in = FrameIn::Stream;
   std::uint32_t header_size = 0;
   std::uint32_t data_size = 0;
   std::uint64_t header_checksum = 0;
@@ -38,8 +31,7 @@ struct FramePrefix {
 };
 
 /// Requires: both sizes are within their limits.
-std::array<std::byte, kFramePrefixSize> encode_frame_prefix(ByteView header, std::size_t data_size,
-                                                            FrameIn in = FrameIn::Stream);
+std::array<std::byte, kFramePrefixSize> encode_frame_prefix(ByteView header, std::size_t data_size);
 /// Malformed: other magic, damaged, or beyond a limit. Requires: kFramePrefixSize bytes.
 Result<FramePrefix> decode_frame_prefix(ByteView bytes);
 /// Malformed when the header is not the one the prefix was made for.

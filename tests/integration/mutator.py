@@ -10,8 +10,8 @@ WORDS = ["", " ", "-1", "1e9", "/", "//", "/..", ":", "[::1]:1", "a" * 300, "/a"
 MEMBERS = ["copies", "write_min", "block_size", "start", "ring", "slot_count", "copy_count", "layout", "inode"]
 FIELDS = [b"Content-Length: 0", b"Content-Length: -1", b"Content-Length: 99999999999999999999", b"Host: other",
           b"Transfer-Encoding: chunked", b"Transfer-Encoding: gzip, chunked", b"Expect: 100-continue", b" folded",
-          b"Connection: Upgrade\r\nUpgrade: mendfs", b"Connection: Upgrade\r\nUpgrade: mendfs\r\nMendfs-Memory: x",
-          b"Connection: " + b"," * 900, b"A: " + b"v" * 20000, b": ", b"A:\x00"]
+          b"Connection: Upgrade\r\nUpgrade: mendfs", b"Connection: " + b"," * 900, b"A: " + b"v" * 20000, b": ",
+          b"A:\x00"]
 TAGS = [b"<nil/>", b"<i8>9223372036854775807</i8>", b"<double>1e999</double>", b"<base64>====</base64>", b"&#0;",
         b"<dateTime.iso8601>1</dateTime.iso8601>", b"<array><data><value>" * 200, b"<struct><member/></struct>",
         b"<![CDATA[", b"&#x1F600;", b"\xed\xa0\x80", b"<value/>", b"<params/>", b"<boolean>2</boolean>",

@@ -43,7 +43,7 @@ class Guests(Scenario):
         for port, method in ((meta, "ring.status"), (data, "node.status")):
             self.assertIn("<params>", call(AS_NOBODY, port, method), method)
             self.assertIn("mendfs_", fetch(AS_NOBODY, port, "/metrics"))
-            # The block protocol and its shared memory begin with this request.
+            # The block protocol begins with this request.
             self.assertRegex(fetch(AS_NOBODY, port, "/", "-i", "-m", 20, *UPGRADE), r"\AHTTP/1.1 404 ")
         self.assertIn("admits only root", run(*AS_NOBODY, "./mend", "checkpoint", "list", "--metaserver", meta).stderr)
 

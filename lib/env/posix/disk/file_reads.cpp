@@ -1,6 +1,7 @@
 #include "env/posix/disk/file_reads.h"
 
 #include <fcntl.h>
+#include <fmt/core.h>
 #include <sys/uio.h>
 #include <unistd.h>
 
@@ -28,17 +29,22 @@ ssize_t read_fully(int descriptor, std::byte* target, std::size_t size, std::uin
   return static_cast<ssize_t>(done);
 }
 
+/// Allocates `count` whole pages, aligned as O_DIRECT requires, and uninitialised.
+Buffer allocate_pages(std::size_t count) {
+  const Buffer memory = Buffer::allocate((count + 1) * page_size() - 1);
+  const std::size_t past_page = reinterpret_cast<std::uintptr_t>(memory.data()) % page_size();
+  return memory.slice(past_page == 0 ? 0 : page_size() - past_page, count * page_size());
+}
+
 }  // namespace
 
-FileReads::FileReads(const ReadTools& tools, std::shared_ptr<FileDescriptor> descriptor,
-                     std::shared_ptr<PastCache> past_cache, std::string name)
+FileReads::FileReads(const ReadTools& tools, std::shared_ptr<FileDescriptor> descriptor, std::string name)
     : loop_(tools.loop),
       threads_(tools.threads),
       ring_(tools.ring),
       pace_(tools.pace),
       around_(tools.around),
       descriptor_(std::move(descriptor)),
-      past_cache_(std::move(past_cache)),
       name_(std::move(name)) {}
 
 /// Whether the page cache had all of it. Less, or nothing, may also mean that it has no more: Linux 5.9 and 5.10 say 0
@@ -55,15 +61,25 @@ void FileReads::fetch_around(std::uint64_t offset, std::size_t size) const {
                         POSIX_FADV_WILLNEED);
 }
 
+/// Returns false if the filesystem lacks O_DIRECT. Reads through this descriptor see all earlier writes, because the
+/// kernel first writes out the dirty pages of their range.
+bool FileReads::open_direct() {
+  if (direct_ == nullptr) {
+    const std::string same = fmt::format("/proc/self/fd/{}", descriptor_->get());
+    direct_ = std::make_shared<FileDescriptor>(::open(same.c_str(), O_RDONLY | O_CLOEXEC | O_DIRECT));
+  }
+  return direct_->valid();
+}
+
 /// Straight from the device into the memory that is returned. Nothing: the page cache has it or should have it, or it
 /// cannot be done.
 Task<std::optional<Buffer>> FileReads::read_past_cache(std::uint64_t offset, std::size_t size) {
-  if (!ring_.works() || !past_cache_->descriptor()->valid()) co_return std::nullopt;
+  if (!ring_.works() || !open_direct()) co_return std::nullopt;
   if (page_cache::has_all(descriptor_->get(), offset, size) || !pace_.is_quick()) co_return std::nullopt;
   const std::size_t skip = offset % page_size();
   const Buffer pages = allocate_pages(page_cache::pages_of(offset, size, page_size()).count);
   const Time began = loop_.now();
-  const int count = co_await ring_.read(past_cache_->descriptor(), pages, offset - skip);
+  const int count = co_await ring_.read(direct_, pages, offset - skip);
   // Less, at the end of the file or after an error, is for the page cache's way to sort out.
   if (count < static_cast<int>(skip + size)) co_return std::nullopt;
   pace_.note(size, began, loop_.now());

@@ -12,7 +12,6 @@
 
 #include "env/disk.h"
 #include "env/posix/disk/device_pace.h"
-#include "env/posix/disk/past_cache.h"
 #include "env/posix/disk/read_around.h"
 #include "env/posix/disk/read_ring.h"
 #include "env/posix/system/file_descriptor.h"
@@ -32,8 +31,7 @@ struct ReadTools {
 class FileReads {
  public:
   /// `name` is for messages.
-  FileReads(const ReadTools& tools, std::shared_ptr<FileDescriptor> descriptor, std::shared_ptr<PastCache> past_cache,
-            std::string name);
+  FileReads(const ReadTools& tools, std::shared_ptr<FileDescriptor> descriptor, std::string name);
 
   /// As File::read(). Whoever began it may let go of the file meanwhile.
   static Task<Result<Buffer>> read(std::shared_ptr<FileReads> self, std::uint64_t offset, std::size_t size,
@@ -45,6 +43,7 @@ class FileReads {
   bool copy_cached(std::uint64_t offset, std::span<std::byte> target) const;
   static Task<Result<Buffer>> fetch(std::shared_ptr<FileReads> self, std::uint64_t offset, Buffer buffer);
   void fetch_around(std::uint64_t offset, std::size_t size) const;
+  bool open_direct();
   Task<std::optional<Buffer>> read_past_cache(std::uint64_t offset, std::size_t size);
 
   Loop& loop_;
@@ -53,7 +52,7 @@ class FileReads {
   DevicePace& pace_;
   ReadAround& around_;
   std::shared_ptr<FileDescriptor> descriptor_;
-  std::shared_ptr<PastCache> past_cache_;
+  std::shared_ptr<FileDescriptor> direct_;  // with O_DIRECT; null before the first large read
   std::string name_;
   std::uint64_t last_offset_ = 0;
 };

@@ -179,9 +179,8 @@ Result<std::unique_ptr<File>> PosixDisk::open(const std::string& name, OpenMode 
   }
   FileDescriptor descriptor(opened);
   if (!descriptor.valid()) return failure("open", where(name));
-  std::unique_ptr<File> file =
-      std::make_unique<PosixFile>(ReadTools{loop_, *threads_, *ring_, pace_, around_}, sync_pace_, append_pace_,
-                                  std::move(descriptor), where(name));
+  std::unique_ptr<File> file = std::make_unique<PosixFile>(ReadTools{loop_, *threads_, *ring_, pace_, around_},
+                                                           sync_pace_, std::move(descriptor), where(name));
   if (refusal) file = std::make_unique<ReadOnlyFile>(std::move(file), std::move(*refusal));
   return file;
 }

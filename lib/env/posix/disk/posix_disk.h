@@ -1,13 +1,12 @@
-// Files in a directory of this machine. Quick calls are made on the loop thread, large appends to a quick device among
-// them; what may wait longer for the device (a read that is not in the page cache, a sync of much or of a slow device)
-// goes to the kernel's ring or to a few threads, and is answered on the loop.
+// Files in a directory of this machine. Quick calls are made on the loop thread. What may wait longer for the device (a
+// read that is not in the page cache, a sync of much or of a slow device) goes to the kernel's ring or to a few
+// threads, and is answered on the loop.
 #pragma once
 
 #include <memory>
 #include <string>
 
 #include "env/disk.h"
-#include "env/posix/disk/append_pace.h"
 #include "env/posix/disk/device_pace.h"
 #include "env/posix/disk/read_around.h"
 #include "env/posix/disk/sync_pace.h"
@@ -53,7 +52,6 @@ class PosixDisk final : public Disk {
   std::unique_ptr<ReadRing> ring_;
   DevicePace pace_;
   SyncPace sync_pace_;
-  AppendPace append_pace_;
   ReadAround around_;
   std::uint64_t space_id_;
 };

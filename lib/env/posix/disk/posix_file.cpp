@@ -76,55 +76,16 @@ Error failure(const char* operation, const std::string& name) {
   return error_from_errno(error_number, fmt::format("{} {}", operation, name));
 }
 
-PosixFile::PosixFile(const ReadTools& tools, SyncPace& sync_pace, AppendPace& append_pace, FileDescriptor descriptor,
-                     std::string name)
+PosixFile::PosixFile(const ReadTools& tools, SyncPace& sync_pace, FileDescriptor descriptor, std::string name)
     : loop_(tools.loop),
       threads_(tools.threads),
       sync_pace_(sync_pace),
-      append_pace_(append_pace),
       descriptor_(std::make_shared<FileDescriptor>(std::move(descriptor))),
-      past_cache_(std::make_shared<PastCache>(descriptor_)),
-      reads_(std::make_shared<FileReads>(tools, descriptor_, past_cache_, name)),
+      reads_(std::make_shared<FileReads>(tools, descriptor_, name)),
       name_(std::move(name)) {}
 
 Result<void> PosixFile::write(std::uint64_t offset, std::span<const ByteView> pieces) {
-  std::size_t count = 0;
-  for (const ByteView& piece : pieces) count += piece.size();
-  *unsynced_size_ += count;
-  if (is_large_append(offset, count) && append_pace_.goes_past_cache(count))
-    return write_past_cache(offset, pieces, count);
-  return write_to_cache(offset, pieces);
-}
-
-/// Within the file, the cache may have pages of the same place, which would have to be written out first.
-bool PosixFile::is_large_append(std::uint64_t offset, std::size_t count) {
-  if (count < std::max(AppendPace::kSizeMin, 2 * page_cache::page_size()) || count > AppendPace::kSizeMax) return false;
-  const Result<std::uint64_t> end = size();
-  return end && *end == offset;
-}
-
-/// Only whole pages go that way. The two that it shares with its neighbours go through the cache, as does whatever the
-/// filesystem refuses: errors are those of any write. It goes from front to back, so a kill leaves no hole in it.
-Result<void> PosixFile::write_past_cache(std::uint64_t offset, std::span<const ByteView> pieces, std::size_t count) {
-  const std::size_t page_size = page_cache::page_size();
-  Buffer joined = allocate_pages(page_cache::pages_of(offset, count, page_size).count).slice(offset % page_size, count);
-  std::byte* target = joined.writable().data();
-  for (const ByteView& piece : pieces) target = std::copy(piece.begin(), piece.end(), target);
-
-  const ByteView front = joined.view().first((page_size - offset % page_size) % page_size);
-  const ByteView pages = joined.view().subspan(front.size(), (count - front.size()) / page_size * page_size);
-  MENDFS_TRY_VOID(write_to_cache(offset, {&front, 1}));
-  const Time began = loop_.now();
-  const std::size_t written = past_cache_->write(offset + front.size(), pages);
-  if (written == pages.size())
-    append_pace_.record_written(written, loop_.now() - began);
-  else
-    append_pace_.pause();
-  const ByteView rest = joined.view().subspan(front.size() + written);
-  return write_to_cache(offset + front.size() + written, {&rest, 1});
-}
-
-Result<void> PosixFile::write_to_cache(std::uint64_t offset, std::span<const ByteView> pieces) {
+  for (const ByteView& piece : pieces) *unsynced_size_ += piece.size();
   std::vector<iovec> vectors;
   vectors.reserve(pieces.size());
   for (const ByteView& piece : pieces) vectors.push_back({const_cast<std::byte*>(piece.data()), piece.size()});
@@ -153,7 +114,6 @@ Task<Result<void>> PosixFile::sync() {
   Loop& loop = loop_;
   ThreadPool& threads = threads_;
   SyncPace& pace = sync_pace_;
-  AppendPace& append_pace = append_pace_;
   const std::shared_ptr<std::size_t> unsynced = unsynced_size_;
   std::function<Result<void>()> job = [descriptor = descriptor_, name = name_] {
     return sync_descriptor(*descriptor, name);
@@ -167,9 +127,7 @@ Task<Result<void>> PosixFile::sync() {
   } else {
     synced = co_await run_on(threads, loop, std::move(job));
   }
-  const Duration took = loop.now() - began;
-  pace.note(size, took);
-  append_pace.record_synced(size, took);
+  pace.note(size, loop.now() - began);
   co_return synced;
 }
 

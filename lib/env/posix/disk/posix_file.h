@@ -8,9 +8,7 @@
 
 #include "env/disk.h"
 #include "env/loop.h"
-#include "env/posix/disk/append_pace.h"
 #include "env/posix/disk/file_reads.h"
-#include "env/posix/disk/past_cache.h"
 #include "env/posix/disk/sync_pace.h"
 #include "env/posix/system/file_descriptor.h"
 #include "env/posix/system/thread_pool.h"
@@ -23,8 +21,7 @@ Error failure(const char* operation, const std::string& name);
 class PosixFile final : public File {
  public:
   /// `name` is for messages. Jobs under way keep the descriptor open, so the file may be destroyed at any time.
-  PosixFile(const ReadTools& tools, SyncPace& sync_pace, AppendPace& append_pace, FileDescriptor descriptor,
-            std::string name);
+  PosixFile(const ReadTools& tools, SyncPace& sync_pace, FileDescriptor descriptor, std::string name);
 
   Result<void> write(std::uint64_t offset, std::span<const ByteView> pieces) override;
   Task<Result<Buffer>> read(std::uint64_t offset, std::size_t size, Reading how) override;
@@ -37,17 +34,12 @@ class PosixFile final : public File {
   void start_writeback() override;
 
  private:
-  bool is_large_append(std::uint64_t offset, std::size_t count);
-  Result<void> write_past_cache(std::uint64_t offset, std::span<const ByteView> pieces, std::size_t count);
-  Result<void> write_to_cache(std::uint64_t offset, std::span<const ByteView> pieces);
   Result<void> write_zeros(std::uint64_t begin, std::uint64_t end);
 
   Loop& loop_;
   ThreadPool& threads_;
   SyncPace& sync_pace_;
-  AppendPace& append_pace_;
   std::shared_ptr<FileDescriptor> descriptor_;
-  std::shared_ptr<PastCache> past_cache_;
   std::shared_ptr<FileReads> reads_;
   std::string name_;
   std::shared_ptr<std::atomic<int>> writebacks_ = std::make_shared<std::atomic<int>>(0);  // under way

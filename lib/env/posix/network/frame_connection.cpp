@@ -28,15 +28,13 @@ constexpr std::size_t kStagingSize = 16u << 10;
 constexpr std::size_t kUntakenSizeMax = 8u << 20;
 /// How long close() goes on sending what was queued before it.
 constexpr auto kLingerMax = std::chrono::seconds(1);
-/// Since shared memory was used last: pages that are given back cost their faults again.
-constexpr auto kSharedKept = std::chrono::seconds(60);
 /// Pieces for one system call (Asio takes no more).
 constexpr std::size_t kGatherMax = 64;
 
 class FrameConnection : public std::enable_shared_from_this<FrameConnection> {
  public:
-  FrameConnection(PosixLoop& loop, Logger& log, Wire wire, std::shared_ptr<SharedMemory> shared)
-      : loop_(loop), log_(log), wire_(std::move(wire)), shared_(std::move(shared)), peer_(peer_name(wire_.socket())) {}
+  FrameConnection(PosixLoop& loop, Logger& log, Wire wire)
+      : loop_(loop), log_(log), wire_(std::move(wire)), peer_(peer_name(wire_.socket())) {}
 
   void start(ByteView received);
   void send(Frame frame);
@@ -65,7 +63,6 @@ class FrameConnection : public std::enable_shared_from_this<FrameConnection> {
 
   void end(Error reason);
   void drop_socket();
-  std::optional<std::uint32_t> put_into_shared_memory(const Frame& frame);
 
   void flush();
   std::span<const asio::const_buffer> gather();
@@ -78,13 +75,10 @@ class FrameConnection : public std::enable_shared_from_this<FrameConnection> {
   void fill_from_staging(std::span<std::byte> rest, std::size_t& got);
   ByteView staged() const { return ByteView(staging_).subspan(staging_begin_, staging_end_ - staging_begin_); }
   void hand_out();
-  Result<void> take_from_shared_memory();
 
   PosixLoop& loop_;
   Logger& log_;
   Wire wire_;
-  std::shared_ptr<SharedMemory> shared_;
-  Time shared_used_{};
   std::string peer_;
   std::optional<Error> end_;
 
@@ -121,11 +115,7 @@ void FrameConnection::start(ByteView received) {
 
 void FrameConnection::send(Frame frame) {
   if (closed()) return;
-  const std::size_t data_size = frame.data_size();
-  const std::optional<std::uint32_t> place = put_into_shared_memory(frame);
-  const FrameIn in = place ? FrameIn::SharedMemory : FrameIn::Stream;
-  const auto prefix = encode_frame_prefix(bytes_of(frame.header), data_size, in);
-  if (place) frame = {std::string(reinterpret_cast<const char*>(&*place), sizeof *place), {}};
+  const auto prefix = encode_frame_prefix(bytes_of(frame.header), frame.data_size());
   Outgoing outgoing;
   outgoing.head.reserve(prefix.size() + frame.header.size());
   outgoing.head.append(text_of(prefix)).append(frame.header);
@@ -138,18 +128,6 @@ void FrameConnection::send(Frame frame) {
     self->flush_posted_ = false;
     self->flush();
   });
-}
-
-/// Its place there, if it is large and there is room.
-std::optional<std::uint32_t> FrameConnection::put_into_shared_memory(const Frame& frame) {
-  if (!shared_) return std::nullopt;
-  const Time now = loop_.now();
-  if (frame.header.size() + frame.data_size() < SharedMemory::kFrameSizeMin) {
-    if (now - shared_used_ > kSharedKept) shared_->shrink();
-    return std::nullopt;
-  }
-  shared_used_ = now;
-  return shared_->put(frame.data, bytes_of(frame.header));
 }
 
 void FrameConnection::flush() {
@@ -262,14 +240,12 @@ Result<void> FrameConnection::parse() {
       staging_begin_ += kFramePrefixSize;
       incoming_ = Incoming{};
       incoming_->prefix = prefix;
-      const bool is_here = prefix.in == FrameIn::Stream;
-      incoming_->header.resize(is_here ? prefix.header_size : kFramePlaceSize);
-      if (prefix.data_size > 0 && is_here) incoming_->data = Buffer::allocate(prefix.data_size);
+      incoming_->header.resize(prefix.header_size);
+      if (prefix.data_size > 0) incoming_->data = Buffer::allocate(prefix.data_size);
     }
     fill_from_staging(incoming_->header_rest(), incoming_->header_got);
     fill_from_staging(incoming_->data_rest(), incoming_->data_got);
     if (!incoming_->whole()) break;
-    if (incoming_->prefix.in == FrameIn::SharedMemory) MENDFS_TRY_VOID(take_from_shared_memory());
     MENDFS_TRY_VOID(check_frame_header(incoming_->prefix, bytes_of(incoming_->header)));
     hand_out();
   }
@@ -285,18 +261,6 @@ void FrameConnection::fill_from_staging(std::span<std::byte> rest, std::size_t& 
   std::memcpy(rest.data(), staged().data(), size);
   staging_begin_ += size;
   got += size;
-}
-
-/// What has come through the socket is only its place there.
-Result<void> FrameConnection::take_from_shared_memory() {
-  if (!shared_) return Error{ErrorCode::Malformed, "there is no such shared memory"};
-  std::uint32_t place = 0;
-  std::memcpy(&place, incoming_->header.data(), sizeof place);
-  const std::size_t data_size = incoming_->prefix.data_size;
-  MENDFS_TRY(const Buffer all, shared_->take(place, data_size + incoming_->prefix.header_size));
-  incoming_->data = all.slice(0, data_size);
-  incoming_->header = text_of(all.view().subspan(data_size));
-  return {};
 }
 
 void FrameConnection::hand_out() {
@@ -371,9 +335,8 @@ class PosixFrameStream final : public FrameStream {
 
 }  // namespace
 
-std::shared_ptr<FrameStream> make_frame_stream(PosixLoop& loop, Logger& log, Wire wire, ByteView received,
-                                               std::shared_ptr<SharedMemory> shared) {
-  auto connection = std::make_shared<FrameConnection>(loop, log, std::move(wire), std::move(shared));
+std::shared_ptr<FrameStream> make_frame_stream(PosixLoop& loop, Logger& log, Wire wire, ByteView received) {
+  auto connection = std::make_shared<FrameConnection>(loop, log, std::move(wire));
   connection->start(received);
   return std::make_shared<PosixFrameStream>(std::move(connection));
 }

@@ -6,14 +6,12 @@
 
 #include "base/logger.h"
 #include "env/network.h"
-#include "env/posix/sockets/shared_memory.h"
 #include "env/posix/sockets/wire.h"
 #include "env/posix/system/posix_loop.h"
 
 namespace mendfs {
 
-/// `received`: bytes that arrived behind the Upgrade. `shared`: null when both ends have none.
-std::shared_ptr<FrameStream> make_frame_stream(PosixLoop& loop, Logger& log, Wire wire, ByteView received,
-                                               std::shared_ptr<SharedMemory> shared);
+/// `received`: bytes that arrived behind the Upgrade.
+std::shared_ptr<FrameStream> make_frame_stream(PosixLoop& loop, Logger& log, Wire wire, ByteView received);
 
 }  // namespace mendfs

@@ -65,11 +65,9 @@ std::string make_request(const Address& server, const std::string& target, const
   return request;
 }
 
-std::string make_upgrade(const Address& server, const SharedMemory* shared) {
-  const std::string offer = shared == nullptr ? "" : fmt::format("{}: {}\r\n", kMemoryField, shared->offer());
-  return fmt::format(
-      "GET {} HTTP/1.1\r\nHost: {}\r\nUser-Agent: mendfs\r\nConnection: Upgrade\r\nUpgrade: {}\r\n{}\r\n",
-      kUpgradeTarget, to_string(server), kUpgradeProtocol, offer);
+std::string make_upgrade(const Address& server) {
+  return fmt::format("GET {} HTTP/1.1\r\nHost: {}\r\nUser-Agent: mendfs\r\nConnection: Upgrade\r\nUpgrade: {}\r\n\r\n",
+                     kUpgradeTarget, to_string(server), kUpgradeProtocol);
 }
 
 /// A socket can be bound to the machine's own addresses only.
@@ -218,8 +216,7 @@ Task<HttpClient::Exchanged> HttpClient::exchange(OwnedConnection connection, con
 
 Task<Result<std::shared_ptr<FrameStream>>> HttpClient::connect(Address server, Time deadline) {
   MENDFS_CO_TRY(OwnedConnection connection, co_await open(server, deadline));
-  std::shared_ptr<SharedMemory> shared = is_local(connection->socket()) ? SharedMemory::make() : nullptr;
-  const std::string request = make_upgrade(server, shared.get());
+  const std::string request = make_upgrade(server);
   const HttpConnection::Sent sent = co_await connection->send(&request, deadline);
   if (sent.error) co_return unavailable(server, sent.error.message());
   HttpReplyParser parser;
@@ -229,9 +226,8 @@ Task<Result<std::shared_ptr<FrameStream>>> HttpClient::connect(Address server, T
   if (parser.get().result() == http::status::forbidden) co_return turned_away(server, parser.get());
   if (parser.get().result() != http::status::switching_protocols)
     co_return Error{ErrorCode::Malformed, fmt::format("{} does not speak the block protocol", to_string(server))};
-  if (parser.get()[kMemoryField] != kMemoryTaken) shared = nullptr;
   HttpConnection::Released released = co_await connection->release();
-  co_return make_frame_stream(loop_, log_, std::move(released.wire), bytes_of(released.received), std::move(shared));
+  co_return make_frame_stream(loop_, log_, std::move(released.wire), bytes_of(released.received));
 }
 
 Task<Result<OwnedConnection>> HttpClient::open(Address server, Time deadline) {

@@ -13,9 +13,6 @@ constexpr auto kHttpWaitMax = std::chrono::seconds(30);
 constexpr auto kHttpIdleMax = kHttpWaitMax / 2;
 constexpr const char* kUpgradeProtocol = "mendfs";
 constexpr const char* kUpgradeTarget = "/frames";
-/// In an Upgrade: SharedMemory::offer(). In its answer: that it was opened.
-constexpr const char* kMemoryField = "Mendfs-Memory";
-constexpr const char* kMemoryTaken = "taken";
 /// In each answer to a caller who does not have all rights.
 constexpr const char* kGuestField = "Mendfs-Guest";
 /// In requests and replies between those who have a key: KeyHolder::text() of the sender.

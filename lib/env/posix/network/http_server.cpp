@@ -123,10 +123,9 @@ HttpReply refusal_of(const error_code& error) {
   return make_plain_reply(status, error.message() + "\n");
 }
 
-std::string write_switch(bool is_memory_taken) {
-  const std::string taken = is_memory_taken ? fmt::format("{}: {}\r\n", kMemoryField, kMemoryTaken) : "";
-  return fmt::format("HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: {}\r\n{}\r\n",
-                     kUpgradeProtocol, taken);
+std::string write_switch() {
+  return fmt::format("HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: {}\r\n\r\n",
+                     kUpgradeProtocol);
 }
 
 /// Of one address, for other machines and for this one; and of one that is open to everybody, if it is another.
@@ -185,7 +184,7 @@ class HttpListener final : public Listener {
   Task<bool> send_reply(HttpConnection* connection, HttpReply reply, ReplyForm form);
   std::optional<HttpReply> ask_keeper(const HttpConnection& connection, const HttpRequest& request, Rights rights);
   Task<HttpReply> ask_handler(HttpRequest request, Rights rights);
-  Task<void> serve_frames(HttpConnection* connection, std::string memory_offer);
+  Task<void> serve_frames(HttpConnection* connection);
 
   PosixLoop& loop_;
   Logger& log_;
@@ -284,7 +283,7 @@ Task<bool> HttpListener::serve_request(HttpConnection* connection, Rights rights
     keeper_->hear_caller({said.data(), said.size()}, connection->secret_name());
   }
   if (wants_frames(request) && rights == Rights::All) {
-    co_await serve_frames(connection, std::string(request[kMemoryField]));
+    co_await serve_frames(connection);
     co_return false;
   }
 
@@ -303,15 +302,14 @@ Task<bool> HttpListener::send_reply(HttpConnection* connection, HttpReply reply,
   co_return !sent.error && form.keeps_alive;
 }
 
-Task<void> HttpListener::serve_frames(HttpConnection* connection, std::string memory_offer) {
-  std::shared_ptr<SharedMemory> shared = memory_offer.empty() ? nullptr : SharedMemory::open(memory_offer);
-  const std::string text = write_switch(shared != nullptr);
+Task<void> HttpListener::serve_frames(HttpConnection* connection) {
+  const std::string text = write_switch();
   const HttpConnection::Sent sent = co_await connection->send(&text, std::nullopt);
   if (sent.error) co_return;
   std::shared_ptr<FrameStream> stream;
   {
     HttpConnection::Released released = co_await connection->release();
-    stream = make_frame_stream(loop_, log_, std::move(released.wire), bytes_of(released.received), std::move(shared));
+    stream = make_frame_stream(loop_, log_, std::move(released.wire), bytes_of(released.received));
   }
   co_await handler_.on_stream(stream);
   stream->close();

@@ -2,7 +2,7 @@
 //
 // A server listens on its TCP port and, under a name made of that address, on a Unix socket in the kernel's abstract
 // namespace. Who connects from the same machine finds the latter: a message through it costs half of what the loopback
-// device takes (docs/internals/costs.md, "Shared memory").
+// device takes (docs/decisions/0016-within-one-machine.md).
 #pragma once
 
 #include <boost/asio/basic_socket_acceptor.hpp>

@@ -10,11 +10,9 @@ namespace {
 
 TEST_CASE("a frame's prefix comes back as it was made", "[frames]") {
   const std::string header = "a header";
-  const FrameIn in = GENERATE(FrameIn::Stream, FrameIn::SharedMemory);
-  const auto bytes = encode_frame_prefix(bytes_of(header), 12345, in);
+  const auto bytes = encode_frame_prefix(bytes_of(header), 12345);
   const Result<FramePrefix> prefix = decode_frame_prefix(bytes);
   REQUIRE(prefix.ok());
-  CHECK(prefix->in == in);
   CHECK(prefix->header_size == header.size());
   CHECK(prefix->data_size == 12345);
   CHECK(check_frame_header(*prefix, bytes_of(header)).ok());

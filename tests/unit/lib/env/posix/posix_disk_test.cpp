@@ -10,9 +10,6 @@
 #include <csignal>
 #include <filesystem>
 
-#include "env/posix/disk/page_cache.h"
-#include "env/posix/disk/past_cache.h"
-#include "env/posix/system/file_descriptor.h"
 #include "tests/unit/lib/env/posix/real_world.h"
 
 namespace mendfs {
@@ -135,33 +132,20 @@ TEST_CASE_METHOD(DiskFixture, "large appends are in the file at once, wherever t
   CHECK((text_of(file->read_now(0, text.size()).value()) == text));
 }
 
-TEST_CASE_METHOD(DiskFixture, "a large append leaves out the page cache where the filesystem can", "[posix]") {
-  constexpr std::size_t kSize = 256u << 10;
+TEST_CASE_METHOD(DiskFixture, "a large read past the page cache sees an append that is not yet synced", "[posix]") {
   const std::unique_ptr<File> file = create("data");
-  const FileDescriptor direct(::open((directory.path() + "/store/data").c_str(), O_RDWR | O_DIRECT));
-  Buffer aligned = allocate_pages(1);
-  std::fill_n(aligned.writable().data(), aligned.size(), std::byte{1});
-  // Not every filesystem knows how, and tmpfs only pretends to.
-  if (::pwrite(direct.get(), aligned.data(), aligned.size(), 0) < 0 || page_cache::has_all(direct.get(), 0, 1)) return;
-  REQUIRE(write_text(*file, aligned.size(), numbered_text(kSize, 0)).ok());
-  CHECK_FALSE(page_cache::has_all(direct.get(), aligned.size(), kSize));
-}
-
-TEST_CASE_METHOD(DiskFixture, "a large append goes through the cache if the way past it cannot be opened", "[posix]") {
-  const std::unique_ptr<File> file = create("data");
-  const std::string text = numbered_text(300'000, 0);
-  rlimit before{};
-  REQUIRE(::getrlimit(RLIMIT_NOFILE, &before) == 0);
-  const rlimit none{0, before.rlim_max};
-  REQUIRE(::setrlimit(RLIMIT_NOFILE, &none) == 0);
-  const Result<void> written = write_text(*file, 0, text);
-  REQUIRE(::setrlimit(RLIMIT_NOFILE, &before) == 0);
-  REQUIRE(written.ok());
-  CHECK((text_of(file->read_now(0, 400'000).value()) == text));
+  const std::string text = numbered_text(600'000, 0);
+  REQUIRE(write_text(*file, 0, text.substr(0, 300'001)).ok());
+  REQUIRE(run_to_end(loop, file->sync()).ok());
+  forget_pages("data");
+  REQUIRE(write_text(*file, 300'001, text.substr(300'001)).ok());
+  const Result<Buffer> read = run_to_end(loop, file->read(0, text.size(), Reading::Passing));
+  REQUIRE(read.ok());
+  CHECK((text_of(*read) == text));
 }
 
 TEST_CASE_METHOD(DiskFixture, "a large append that does not fit fails, and leaves only its front", "[posix]") {
-  // The kernel shortens a write to the limit. Past the cache it then refuses one that does not end at a sector.
+  // The kernel shortens a write to the limit.
   const rlim_t limit = GENERATE(131'072, 131'073, 299'999);
   const std::unique_ptr<File> file = create("data");
   const std::string text = numbered_text(300'000, 0);

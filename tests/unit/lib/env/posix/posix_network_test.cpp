@@ -286,7 +286,6 @@ TEST_CASE_METHOD(NetworkFixture, "frames of all sizes come back whole and in ord
                                 {8, kFrameDataSizeMax, 1},
                                 {9, kFrameDataSizeMax, 1}};
   for (const Case& c : cases) stream->send(make_frame(std::string(c.header_size, 'h'), c.data_size, c.piece_count));
-  // Shared memory has no room for the last one.
   CHECK(stream->unsent_size() > kFrameDataSizeMax);
   for (const Case& c : cases) {
     CAPTURE(c.header_size, c.data_size);
@@ -328,7 +327,7 @@ TEST_CASE_METHOD(NetworkFixture, "thousands of small frames travel together", "[
 TEST_CASE_METHOD(NetworkFixture, "who had to wait for room in a socket is not told of it ever after", "[posix]") {
   const std::shared_ptr<FrameStream> stream = connect();
   for (int i = 0; i < 3; ++i) stream->send(make_frame("", kFrameDataSizeMax));
-  CHECK(stream->unsent_size() > kFrameDataSizeMax);  // shared memory has room for two
+  CHECK(stream->unsent_size() > kFrameDataSizeMax);
   for (int i = 0; i < 3; ++i) REQUIRE(receive(*stream).ok());
   CHECK_FALSE(waits_for_room());
 }
@@ -362,9 +361,7 @@ TEST_CASE_METHOD(NetworkFixture, "bytes behind an upgrade that are no frame clos
   damaged += "hEader";
   std::string huge(text_of(encode_frame_prefix(bytes_of(header), 0)));
   huge[7] = '\x7f';  // a header of 2 GiB
-  // Data in shared memory that this connection does not have.
-  const std::string shared(text_of(encode_frame_prefix(bytes_of(header), 512, FrameIn::SharedMemory)));
-  for (const std::string& bytes : {std::string(100, 'g'), damaged, huge, shared + header}) {
+  for (const std::string& bytes : {std::string(100, 'g'), damaged, huge}) {
     const std::string reply = run_to_end(loop, talk_raw(&loop, address().port, kUpgrade + bytes, false));
     CHECK(reply.substr(0, 12) == "HTTP/1.1 101");
     CHECK(reply.substr(reply.size() - 4) == "\r\n\r\n");  // and nothing after it
