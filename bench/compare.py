@@ -91,11 +91,12 @@ def ratio(row: str, ours: list[Rows], theirs: list[Rows]) -> float:
 
 def print_table(rounds: Rounds, medians: dict[str, Rows]) -> None:
     print(f"{'median of rounds (ratio)':40}" + "".join(f"{name[-18:]:>20}" for name in rounds))
-    for row in medians["mendfs"]:
+    ours = next(iter(rounds))
+    for row in medians[ours]:
         digits = 2 if row.endswith("seconds") else 0
         line = f"{row:40}"
         for name, theirs in rounds.items():
-            beside = f" ({ratio(row, rounds['mendfs'], theirs):.2f})" if name != "mendfs" else ""
+            beside = f" ({ratio(row, rounds[ours], theirs):.2f})" if name != ours else ""
             line += f"{medians[name][row]:,.{digits}f}{beside}".rjust(20)
         print(line)
 
