@@ -192,9 +192,11 @@ Task<Result<void>> SessionKeeper::end_lapsed() {
   if (leading_.member.restored_over() > 0) leases_.renew_all(leading_.loop.now());
   const std::vector<SessionId> lapsed = leases_.lapsed(leading_.loop.now());
   for (const SessionId& session : lapsed) {
-    record_event(answers::MountEvent::kVanished, session);
+    // The fence deletes the session's record, and it is tried again for as long as it cannot be logged.
+    const std::optional<std::string> mount = name_of_mount(session);
     const Result<void> fenced = co_await fence(session, to_keep_for(session));
     if (!fenced.ok()) co_return fenced;
+    record_event(answers::MountEvent::kVanished, mount);
   }
   co_return Result<void>();
 }
@@ -221,7 +223,7 @@ Task<Result<void>> SessionKeeper::fence(SessionId session, std::vector<InodeNumb
 
 Task<Result<void>> SessionKeeper::take_over(SessionId heir, SessionId before) {
   if (heir == before) {
-    record_event(answers::MountEvent::kUpgraded, heir);
+    record_event(answers::MountEvent::kUpgraded, name_of_mount(heir));
     co_return Result<void>();
   }
   leading_.feed.audience().inherit(before, heir);
@@ -237,7 +239,7 @@ Task<Result<void>> SessionKeeper::take_over(SessionId heir, SessionId before) {
     co_await sleep_for(leading_.loop, kTakeOverLookEvery);
     heartbeats_.look_now();  // a heartbeat that was under way has not told the fence
   }
-  record_event(answers::MountEvent::kRestarted, heir);
+  record_event(answers::MountEvent::kRestarted, name_of_mount(heir));
   // If the heir asks again, others may have been fenced since.
   MENDFS_CO_TRY(const std::vector<protocol::Fence> fences, leading_.names.fences_above(0));
   co_await until_recovered(fence_of(before, fences, number), leading_.loop.now() + kTakeOverRecoveryMax);
@@ -253,13 +255,19 @@ Task<void> SessionKeeper::until_recovered(std::uint64_t fence, Time deadline) {
   }
 }
 
-void SessionKeeper::record_event(const char* what, const SessionId& session) {
+/// Returns nothing for a client of another kind, and for a session that has ended.
+std::optional<std::string> SessionKeeper::name_of_mount(const SessionId& session) {
   const Result<std::vector<OpenSessionInfo>> sessions = leading_.names.open_sessions();
-  if (!sessions.ok()) return;
+  if (!sessions.ok()) return std::nullopt;
   const auto found = std::ranges::find(*sessions, session, &OpenSessionInfo::session);
-  if (found == sessions->end() || found->client_kind != answers::ClientKind::Mount) return;
+  if (found == sessions->end() || found->client_kind != answers::ClientKind::Mount) return std::nullopt;
+  return found->client_name;
+}
+
+void SessionKeeper::record_event(const char* what, const std::optional<std::string>& mount) {
+  if (!mount) return;
   if (events_.events.size() == kMountEventsMax) events_.events.erase(events_.events.begin());
-  events_.events.push_back({leading_.loop.wall_now(), what, found->client_name});
+  events_.events.push_back({leading_.loop.wall_now(), what, *mount});
   ++events_.counts[what];
 }
 

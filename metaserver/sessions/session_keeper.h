@@ -3,6 +3,7 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -65,7 +66,8 @@ class SessionKeeper {
   Task<Result<void>> end_lapsed();
   Task<Result<void>> fence(SessionId session, std::vector<InodeNumber> left_open);
   Task<void> until_recovered(std::uint64_t fence, Time deadline);
-  void record_event(const char* what, const SessionId& session);
+  std::optional<std::string> name_of_mount(const SessionId& session);
+  void record_event(const char* what, const std::optional<std::string>& mount);
   std::vector<InodeNumber> may_have_open(const SessionId& session);
   std::vector<InodeNumber> to_keep_for(const SessionId& session);
   void keep_left_open(const LeftOpenInfo& left, std::uint64_t fence);
