@@ -228,7 +228,8 @@ Task<Result<void>> Replica::perform(std::vector<Store> batch) {
   co_return co_await save(std::move(together));
 }
 
-/// On a full disk this takes until there is space, which trim() may make. Meanwhile the member acknowledges nothing.
+/// On a full disk this waits for space, and the member acknowledges nothing meanwhile. trim() can make space between
+/// two attempts. A sync that finds no space waits while it holds `storing_`, so the log cannot be trimmed then.
 Task<Result<void>> Replica::save(std::vector<Store> stores) {
   for (;;) {
     const Result<void> done = co_await try_to_save(stores);
