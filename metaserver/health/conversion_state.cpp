@@ -3,8 +3,11 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <algorithm>
 #include <string_view>
 #include <utility>
+
+#include "protocol/common/timing.h"
 
 namespace mendfs::metaserver {
 namespace {
@@ -44,6 +47,15 @@ std::string ConversionState::waits_for(const ConversionWaiver& waiver) const {
     obstacles.emplace_back("the last restore is not accepted. Type `mend checkpoint accept`, or undo the restore");
   if (obstacles.empty()) return "";
   return fmt::format("the conversion to format version {} waits: {}", oldest_level(), fmt::join(obstacles, ". Also, "));
+}
+
+bool ClientSilence::is_proof(const std::vector<Participant>& servers, Time now) {
+  const auto is_deaf = [](const Participant& server) {
+    return server.kind == "metaserver" && server.release.newest < kPromisedLevel;
+  };
+  // A running mount may be calling only the metaserver that is missing, so its silence proves nothing then.
+  if (!listening_since_ || std::ranges::any_of(servers, is_deaf)) listening_since_ = now;
+  return now >= *listening_since_ + timing::kSessionLease;
 }
 
 }  // namespace mendfs::metaserver

@@ -1,10 +1,12 @@
 // What the conversion of a filesystem of an earlier release waits for (docs/decisions/0045-conversion.md). Pure.
 #pragma once
 
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
 
+#include "env/loop.h"
 #include "metaserver/health/upgrade_state.h"
 
 namespace mendfs::metaserver {
@@ -27,6 +29,16 @@ struct ConversionState {
   /// Returns what is missing and what the administrator can do about it, or nothing if the conversion may go on. The
   /// text names no mount point, because users without the cluster key see it.
   std::string waits_for(const ConversionWaiver& waiver) const;
+};
+
+/// Tells whether the silence of an old client proves that it no longer runs.
+class ClientSilence {
+ public:
+  /// Call it after each survey. Returns true if all metaservers have been able to hear clients for a whole lease.
+  bool is_proof(const std::vector<Participant>& servers, Time now);
+
+ private:
+  std::optional<Time> listening_since_;
 };
 
 }  // namespace mendfs::metaserver

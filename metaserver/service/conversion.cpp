@@ -2,7 +2,6 @@
 
 #include <fmt/core.h>
 
-#include <algorithm>
 #include <utility>
 
 #include "answers/upgrade.h"
@@ -119,12 +118,8 @@ Task<Result<ConversionState>> Conversion::survey() {
       questions.push_back(ask_dataserver(slot, ring, &state.is_any_dataserver_converted));
   state.servers = co_await all_of(leading_.loop, std::move(questions));
 
-  const auto is_deaf = [](const Participant& server) {
-    return server.kind == "metaserver" && server.release.newest < kPromisedLevel;
-  };
-  // A running mount may be calling only the metaserver that is missing, so its silence proves nothing then.
-  if (!listening_since_ || std::ranges::any_of(state.servers, is_deaf)) listening_since_ = leading_.loop.now();
-  MENDFS_CO_TRY(state.writers, find_writers(callers));
+  const bool may_all_be_running = !silence_.is_proof(state.servers, leading_.loop.now());
+  MENDFS_CO_TRY(state.writers, find_writers(callers, may_all_be_running));
   state.is_restore_unaccepted = gate_.is_closed();
   co_return state;
 }
@@ -164,9 +159,8 @@ Task<Participant> Conversion::ask_dataserver(Slot slot, SharedRing ring, bool* i
 }
 
 /// A client that has been silent for a whole lease would have lost its unsent writes under the earlier release too.
-Result<std::vector<Participant>> Conversion::find_writers(const std::set<SessionId>& callers) const {
-  const bool may_all_be_running =
-      leading_.loop.now() < listening_since_.value_or(leading_.loop.now()) + timing::kSessionLease;
+Result<std::vector<Participant>> Conversion::find_writers(const std::set<SessionId>& callers,
+                                                          bool may_all_be_running) const {
   MENDFS_TRY(const std::vector<OpenSessionInfo> sessions, leading_.names.open_sessions());
   std::vector<Participant> writers;
   for (const OpenSessionInfo& open : sessions) {

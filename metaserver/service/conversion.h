@@ -4,7 +4,6 @@
 #pragma once
 
 #include <functional>
-#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -40,7 +39,7 @@ class Conversion {
   Task<Result<ConversionState>> survey();
   Task<Participant> ask_metaserver(std::string address, std::set<SessionId>* callers);
   Task<Participant> ask_dataserver(Slot slot, SharedRing ring, bool* is_converted);
-  Result<std::vector<Participant>> find_writers(const std::set<SessionId>& callers) const;
+  Result<std::vector<Participant>> find_writers(const std::set<SessionId>& callers, bool may_all_be_running) const;
   Task<Result<rpc::Value>> status();
   Task<Result<rpc::Value>> finish(std::vector<rpc::Value> parameters);
 
@@ -52,8 +51,7 @@ class Conversion {
   bool is_waiting_ = false;
   ConversionWaiver waiver_;
   std::string checkpoint_trouble_;
-  /// Since this time all metaservers have answered, so every running client has had a metaserver to call.
-  std::optional<Time> listening_since_;
+  ClientSilence silence_;
 };
 
 }  // namespace mendfs::metaserver

@@ -3,6 +3,8 @@
 #include <catch2/catch.hpp>
 #include <string>
 
+#include "protocol/common/timing.h"
+
 namespace mendfs::metaserver::conversion_state_test {
 
 using Catch::Contains;
@@ -77,6 +79,30 @@ TEST_CASE_METHOD(Ready, "all obstacles are named at once, and none counts after 
     CHECK_THAT(text, Contains(obstacle));
   state.is_any_dataserver_converted = true;
   CHECK(state.waits_for(waiver).empty());
+}
+
+TEST_CASE_METHOD(Ready, "silent old writers count as running while a metaserver is missing", "[conversion]") {
+  const Time start{};
+  const Duration lease = timing::kSessionLease;
+  ClientSilence silence;
+  metaserver.answers = false;
+  metaserver.release = {};
+  CHECK_FALSE(silence.is_proof(state.servers, start));
+  CHECK_FALSE(silence.is_proof(state.servers, start + 3 * lease));
+
+  // The clients get a whole lease to call the metaserver that is back.
+  metaserver.answers = true;
+  metaserver.release = own_release();
+  CHECK_FALSE(silence.is_proof(state.servers, start + 3 * lease + lease / 2));
+  CHECK(silence.is_proof(state.servers, start + 5 * lease));
+}
+
+TEST_CASE_METHOD(Ready, "a missing dataserver does not prolong the wait for silent old writers", "[conversion]") {
+  const Time start{};
+  ClientSilence silence;
+  lose_dataserver();
+  CHECK_FALSE(silence.is_proof(state.servers, start));
+  CHECK(silence.is_proof(state.servers, start + timing::kSessionLease));
 }
 
 }  // namespace mendfs::metaserver::conversion_state_test
