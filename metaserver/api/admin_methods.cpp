@@ -9,6 +9,7 @@
 #include "metaserver/health/hosts.h"
 #include "metaserver/undo/trash_status.h"
 #include "protocol/common/timing.h"
+#include "protocol/control/method_adder.h"
 #include "rpc/answer.h"
 #include "rpc/arguments.h"
 
@@ -31,22 +32,14 @@ std::int64_t milliseconds(Duration duration) {
 
 }  // namespace
 
-void AdminMethods::add(rpc::MethodTable& methods, std::string name, std::string signature, std::string help,
-                       Handler handler, Rights rights) {
-  methods.add({.name = std::move(name),
-               .signature = std::move(signature),
-               .help = std::move(help),
-               .handler = [this, handler](Parameters parameters) { return (this->*handler)(std::move(parameters)); },
-               .rights = rights});
-}
-
 void AdminMethods::add_to(rpc::MethodTable& methods) {
-  add(methods, "ring.status", "S:",
+  const auto add = protocol::method_adder(methods, this);
+  add("ring.status", "S:",
       "ring.status(): the dataservers (host, rack, disk; state up, rebuilding or down; blocks_left, rate, eta_s; "
       "blocks repaired; writes blocked, on whom, for how long), sessions, work left. Example: "
       "ring.status()['slots'][0]['state'] -> 'up'",
       &AdminMethods::status, Rights::Status);
-  add(methods, "ring.health", "S:,S:i",
+  add("ring.health", "S:,S:i",
       "ring.health([seconds]): ring.status(), and in it the verdict: is_well, headline, findings (the worst first: "
       "level, "
       "about, title, advice), unreadable_files. It waits so long, or 1 s, for a new count of these. Example: "

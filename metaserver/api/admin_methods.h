@@ -27,9 +27,6 @@ class AdminMethods {
 
  private:
   using Parameters = std::vector<rpc::Value>;
-  using Handler = Task<Result<rpc::Value>> (AdminMethods::*)(Parameters);
-  void add(rpc::MethodTable& methods, std::string name, std::string signature, std::string help, Handler handler,
-           Rights rights = Rights::All);
 
   Task<Result<rpc::Value>> status(Parameters parameters);
   Task<Result<rpc::Value>> status_with_verdict(Parameters parameters);

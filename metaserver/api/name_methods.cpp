@@ -9,6 +9,7 @@
 #include "block/placement.h"
 #include "env/future.h"
 #include "metaserver/health/hosts.h"
+#include "protocol/control/method_adder.h"
 #include "rpc/answer.h"
 #include "rpc/arguments.h"
 
@@ -56,28 +57,20 @@ answers::FileStat describe(const protocol::Attributes& attributes) {
 
 }  // namespace
 
-void NameMethods::add(rpc::MethodTable& methods, std::string name, std::string signature, std::string help,
-                      Handler handler) {
-  methods.add({.name = std::move(name),
-               .signature = std::move(signature),
-               .help = std::move(help),
-               .handler = [this, handler](Parameters parameters) { return (this->*handler)(std::move(parameters)); },
-               .rights = Rights::All});
-}
-
 void NameMethods::add_to(rpc::MethodTable& methods) {
-  add(methods, "ns.stat", "S:s,S:6",
+  const auto add = protocol::method_adder(methods, this);
+  add("ns.stat", "S:s,S:6",
       "ns.stat(path): what stat(2) would say of an absolute path; symlinks are not followed. Integers beyond 31 bits "
       "are "
       "decimal strings. Example: ns.stat('/docs/a.txt') -> {'inode': '1099511627777', 'type': 'file', 'size': 12, ...}",
       &NameMethods::stat);
-  add(methods, "ns.list", "A:s,A:6,A:si,A:6i,A:ss,A:6s",
+  add("ns.list", "A:s,A:6,A:si,A:6i,A:ss,A:6s",
       "ns.list(path [, cookie]): names and attributes in a directory, at most 1024 at once; to go on, give the last "
       "entry's "
       "cookie. Names that are not clean text come as base64. Example: ns.list('/') -> [{'name': 'docs', 'cookie': "
       "'77', ...}]",
       &NameMethods::list);
-  add(methods, "ns.locate", "S:s,S:6",
+  add("ns.locate", "S:s,S:6",
       "ns.locate(path): where a file's blocks are: block i is on the servers holders[(start + i / stripe_blocks) mod "
       "slot_count], the "
       "primary first. Dataservers know the file by its data_number. Blocks that it has never written come from the "
@@ -85,7 +78,7 @@ void NameMethods::add_to(rpc::MethodTable& methods) {
       "'data_number': ..., 'start': 3, 'slot_count': 5, 'block_size': 512, 'holders': [[0, 1], [1, 2], ...], "
       "'addresses': ['127.0.0.1:2222', ...], ...}",
       &NameMethods::locate);
-  add(methods, "ns.readlink", "s:s,6:s,s:6,6:6",
+  add("ns.readlink", "s:s,6:s,s:6,6:6",
       "ns.readlink(path): the target of a symlink. Example: ns.readlink('/link') -> 'docs/a.txt'",
       &NameMethods::read_link);
 }

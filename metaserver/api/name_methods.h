@@ -19,8 +19,6 @@ class NameMethods {
 
  private:
   using Parameters = std::vector<rpc::Value>;
-  using Handler = Task<Result<rpc::Value>> (NameMethods::*)(Parameters);
-  void add(rpc::MethodTable& methods, std::string name, std::string signature, std::string help, Handler handler);
 
   Task<Result<rpc::Value>> stat(Parameters parameters);
   Task<Result<rpc::Value>> list(Parameters parameters);

@@ -4,42 +4,35 @@
 
 #include <utility>
 
+#include "protocol/control/method_adder.h"
 #include "rpc/arguments.h"
 
 namespace mendfs::metaserver {
 
 using rpc::Value;
 
-void RingMethods::add(rpc::MethodTable& methods, std::string name, std::string signature, std::string help,
-                      Handler handler) {
-  methods.add({.name = std::move(name),
-               .signature = std::move(signature),
-               .help = std::move(help),
-               .handler = [this, handler](Parameters parameters) { return (this->*handler)(std::move(parameters)); },
-               .rights = Rights::All});
-}
-
 void RingMethods::add_to(rpc::MethodTable& methods) {
-  add(methods, "ring.declare_lost", "b:i",
+  const auto add = protocol::method_adder(methods, this);
+  add("ring.declare_lost", "b:i",
       "ring.declare_lost(group): gives up the blocks of one placement group (as in ring.status()['lists']) that no "
       "server has "
       "any more: they read as errors instead of waiting. Only when every replica has answered and none is complete. "
       "Example: "
       "ring.declare_lost(2) -> True",
       &RingMethods::declare_lost);
-  add(methods, "ring.announce", "b:s",
+  add("ring.announce", "b:s",
       "ring.announce(address): a dataserver says that it is there. If its store is of this cluster, it is called "
       "there from now on. Example: ring.announce('127.0.0.1:2222') -> True",
       &RingMethods::announce);
-  add(methods, "ring.waits_for_disk", "b:sis",
+  add("ring.waits_for_disk", "b:sis",
       "ring.waits_for_disk(cluster, id, sentence): a dataserver says that its disk keeps it from answering. Example: "
       "ring.waits_for_disk(ring.status()['cluster'], 2, 'it waits for its disk (/srv/disk2)') -> True",
       &RingMethods::waits_for_disk);
-  add(methods, "ring.move_server", "b:is",
+  add("ring.move_server", "b:is",
       "ring.move_server(id, address): the dataserver with this ID is at another address from now on. It must answer "
       "there, with its store or an empty one. Example: ring.move_server(2, 'd7:2222') -> True",
       &RingMethods::move_server);
-  add(methods, "ring.accept_old_metadata", "b:",
+  add("ring.accept_old_metadata", "b:",
       "ring.accept_old_metadata(): after the metaserver's directory was restored from a backup, if not all dataservers "
       "can answer: go on with what half of them know. Metadata operations since the backup are lost. Example: "
       "ring.accept_old_metadata() -> True",

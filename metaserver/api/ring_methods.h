@@ -23,8 +23,6 @@ class RingMethods {
 
  private:
   using Parameters = std::vector<rpc::Value>;
-  using Handler = Task<Result<rpc::Value>> (RingMethods::*)(Parameters);
-  void add(rpc::MethodTable& methods, std::string name, std::string signature, std::string help, Handler handler);
 
   Task<Result<rpc::Value>> declare_lost(Parameters parameters);
   Task<Result<rpc::Value>> announce(Parameters parameters);

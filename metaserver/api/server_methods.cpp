@@ -7,6 +7,7 @@
 #include "answers/files.h"
 #include "env/network.h"
 #include "metaserver/placement/own_settings.h"
+#include "protocol/control/method_adder.h"
 #include "rpc/answer.h"
 #include "rpc/arguments.h"
 
@@ -58,34 +59,26 @@ Result<std::string> address_in(const std::vector<rpc::Value>& parameters, std::s
 
 }  // namespace
 
-void ServerMethods::add(rpc::MethodTable& methods, std::string name, std::string signature, std::string help,
-                        Handler handler) {
-  methods.add({.name = std::move(name),
-               .signature = std::move(signature),
-               .help = std::move(help),
-               .handler = [this, handler](Parameters parameters) { return (this->*handler)(std::move(parameters)); },
-               .rights = Rights::All});
-}
-
 void ServerMethods::add_to(rpc::MethodTable& methods) {
-  add(methods, "ring.add_server", "i:s",
+  const auto add = protocol::method_adder(methods, this);
+  add("ring.add_server", "i:s",
       "ring.add_server(address): a dataserver that was started with --join joins: new files use it at once. Answers "
       "its "
       "number. Example: ring.add_server('d5:2222') -> 5",
       &ServerMethods::add_server);
-  add(methods, "ring.drain_server", "b:i,b:A",
+  add("ring.drain_server", "b:i,b:A",
       "ring.drain_server(id): others get the blocks of this dataserver, and then it leaves for good. Of a list of "
       "IDs all are drained, or none if the others lack the space. Example: ring.drain_server(2) -> True",
       &ServerMethods::drain_server);
-  add(methods, "ring.keep_server", "b:i,b:A",
+  add("ring.keep_server", "b:i,b:A",
       "ring.keep_server(id): ends ring.drain_server, also for a list of IDs. Example: ring.keep_server(2) -> True",
       &ServerMethods::keep_server);
-  add(methods, "ring.replace_server", "i:is",
+  add("ring.replace_server", "i:is",
       "ring.replace_server(id, address): a dataserver that was started with --join takes the place of this one, "
       "which "
       "may be dead. Answers its number. Example: ring.replace_server(3, 'd7:2222') -> 5",
       &ServerMethods::replace_server);
-  add(methods, "ns.set_redundancy", "S:siii,S:6iii,S:siiii,S:6iiii,S:siiiib,S:6iiiib,S:siiiiS,S:6iiiiS",
+  add("ns.set_redundancy", "S:siii,S:6iii,S:siiii,S:6iiii,S:siiiib,S:6iiiib,S:siiiiS,S:6iiiiS",
       "ns.set_redundancy(path, copies, write_min, block_size[, stripe_size[, audit]]): how files in this folder are "
       "kept; 0 for a number: as it is. In place of audit, a struct can name settings, such as {'audit': 0}. What is "
       "there already is migrated: 'following' folders have files that are still kept as before, and those in 'waiting' "
@@ -94,7 +87,7 @@ void ServerMethods::add_to(rpc::MethodTable& methods) {
       "'following': 1, "
       "'waiting': [{'path': '/thesis/log', 'reason': 'it is open for writing'}]}",
       &ServerMethods::set_redundancy);
-  add(methods, "settings.list", "S:,S:s",
+  add("settings.list", "S:,S:s",
       "settings.list([next]): a page of the folders with settings of their own, beginning with the root. Call it again "
       "with 'next' until that is empty. Example: settings.list() -> {'folders': [{'path': '/scratch', 'copies': 1, "
       "'write_min': 1, 'block_size': 4096, 'stripe_size': 4194304, 'audit': False, 'trash_seconds': 0}], 'next': ''}",

@@ -21,8 +21,6 @@ class ServerMethods {
 
  private:
   using Parameters = std::vector<rpc::Value>;
-  using Handler = Task<Result<rpc::Value>> (ServerMethods::*)(Parameters);
-  void add(rpc::MethodTable& methods, std::string name, std::string signature, std::string help, Handler handler);
 
   Task<Result<rpc::Value>> add_server(Parameters parameters);
   Task<Result<rpc::Value>> drain_server(Parameters parameters);

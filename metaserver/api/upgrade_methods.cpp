@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <map>
+#include <ranges>
 #include <set>
 #include <string>
 #include <utility>
@@ -101,10 +102,7 @@ Result<std::vector<Participant>> UpgradeMethods::dataservers(Time asked) {
 
 Result<std::vector<Participant>> UpgradeMethods::clients() {
   MENDFS_TRY(const std::vector<OpenSessionInfo> sessions, leading_.names.open_sessions());
-  std::vector<Participant> found;
-  found.reserve(sessions.size());
-  for (const OpenSessionInfo& open : sessions) found.push_back(participant_of(open));
-  return found;
+  return std::ranges::to<std::vector>(sessions | std::views::transform(participant_of));
 }
 
 Task<Result<UpgradeState>> UpgradeMethods::survey() {

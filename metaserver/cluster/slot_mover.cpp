@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <ranges>
 
 #include "env/addresses.h"
 #include "protocol/common/timing.h"
@@ -82,10 +83,7 @@ Task<SlotView> SlotMover::look_at(Slot slot, std::string address) {
 }
 
 std::vector<std::string> SlotMover::announced_addresses() const {
-  std::vector<std::string> addresses;
-  addresses.reserve(announced_.size());
-  for (const auto& [slot, address] : announced_) addresses.push_back(address);
-  return addresses;
+  return std::ranges::to<std::vector>(std::views::values(announced_));
 }
 
 Task<Result<protocol::ReserveReply>> SlotMover::ask(std::string address) {

@@ -5,6 +5,7 @@
 #include <map>
 #include <numeric>
 #include <optional>
+#include <ranges>
 #include <set>
 #include <string_view>
 #include <utility>
@@ -114,10 +115,7 @@ std::vector<double> Topology::sum_by(std::uint32_t Place::* domain, const std::v
                                      const std::vector<double>& room) const {
   std::map<std::uint32_t, double> by_number;
   for (const Slot slot : among) by_number[places_[slot].*domain] += room[slot];
-  std::vector<double> sums;
-  sums.reserve(by_number.size());
-  for (const auto& [number, sum] : by_number) sums.push_back(sum);
-  return sums;
+  return std::ranges::to<std::vector>(std::views::values(by_number));
 }
 
 double Topology::writable(const Redundancy& setting, const std::vector<Slot>& among,

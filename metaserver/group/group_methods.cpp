@@ -10,6 +10,7 @@
 #include "metaserver/raft/survivor.h"
 #include "protocol/common/timing.h"
 #include "protocol/control/control_call.h"
+#include "protocol/control/method_adder.h"
 #include "rpc/answer.h"
 #include "rpc/arguments.h"
 
@@ -34,35 +35,27 @@ const char* name_of(raft::Role role) {
 
 }  // namespace
 
-void GroupMethods::add(rpc::MethodTable& methods, std::string name, std::string signature, std::string help,
-                       Handler handler, Rights rights) {
-  methods.add({.name = std::move(name),
-               .signature = std::move(signature),
-               .help = std::move(help),
-               .handler = [this, handler](Parameters parameters) { return (this->*handler)(std::move(parameters)); },
-               .rights = rights});
-}
-
 void GroupMethods::add_to(rpc::MethodTable& methods) {
+  const auto add = protocol::method_adder(methods, this);
   methods.add_packed(raft::IntroduceRequest::kMethod,
                      "For metaservers: who this one is, and to which group it belongs.",
                      [this](std::string) { return introduce(); });
-  add(methods, "meta.members", "S:",
+  add("meta.members", "S:",
       "meta.members(): the metaservers, and whether this one leads: {'leads': True, 'leader': 'm0:1111', 'epoch': '7', "
       "'members': ['m0:1111', 'm1:1111', 'm2:1111'], 'cluster': '...'}. Any of them answers",
       &GroupMethods::members, Rights::Status);
-  add(methods, "meta.status", "S:",
+  add("meta.status", "S:",
       "meta.status(): how the group is, as this metaserver sees it: leader, or why there is none; term; how far each "
       "member has the log. Any of them answers",
       &GroupMethods::status, Rights::Status);
-  add(methods, "meta.add", "b:s",
+  add("meta.add", "b:s",
       "meta.add(address): the metaserver there becomes a member. Its directory must be blank: start it with --join. It "
       "votes once it has caught up. Example: meta.add('m1:1111') -> True",
       &GroupMethods::add_member);
-  add(methods, "meta.remove", "b:s",
+  add("meta.remove", "b:s",
       "meta.remove(address): the metaserver there is no member any more. Example: meta.remove('m1:1111') -> True",
       &GroupMethods::remove_member);
-  add(methods, "meta.transfer", "b:s",
+  add("meta.transfer", "b:s",
       "meta.transfer(address): lets another member lead. Example: meta.transfer('m1:1111') -> True",
       &GroupMethods::transfer);
 }

@@ -33,9 +33,6 @@ class GroupMethods {
 
  private:
   using Parameters = std::vector<rpc::Value>;
-  using Handler = Task<Result<rpc::Value>> (GroupMethods::*)(Parameters);
-  void add(rpc::MethodTable& methods, std::string name, std::string signature, std::string help, Handler handler,
-           Rights rights = Rights::All);
 
   std::string why_no_leader() const;
   Task<std::string> introduce();

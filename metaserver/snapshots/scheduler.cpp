@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <map>
+#include <ranges>
 #include <utility>
 #include <vector>
 
@@ -18,10 +19,7 @@ constexpr std::size_t kSchedulesAtOnce = 64;
 constexpr Duration kClockLookEvery = std::chrono::seconds(1);
 
 std::vector<WallTime> times_of(const std::vector<SnapshotRecord>& snapshots) {
-  std::vector<WallTime> times;
-  times.reserve(snapshots.size());
-  for (const SnapshotRecord& snapshot : snapshots) times.push_back(snapshot.time);
-  return times;
+  return std::ranges::to<std::vector>(snapshots | std::views::transform(&SnapshotRecord::time));
 }
 
 }  // namespace
