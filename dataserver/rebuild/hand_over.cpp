@@ -85,16 +85,15 @@ Task<Result<Loss>> look_at_holder(Node& node, Range range, Slot holder) {
     request.range = range;
     request.cursor = cursor;
     const Time deadline = node.env.loop.now() + timing::kPeerCallTimeout;
-    auto page = co_await node.channel(holder).call(request, std::vector<Buffer>(), deadline);
-    if (!page) co_return page.error();
-    if (!page->reply.complete) co_return Error{ErrorCode::Unavailable, "a replica is not complete"};
-    for (const RunSummary& run : page->reply.runs) {
+    MENDFS_CO_TRY(auto page, co_await node.channel(holder).call(request, std::vector<Buffer>(), deadline));
+    if (!page.reply.complete) co_return Error{ErrorCode::Unavailable, "a replica is not complete"};
+    for (const RunSummary& run : page.reply.runs) {
       if (run.header.kind != RunKind::Lost) continue;
       MENDFS_CO_TRY_VOID(replication::check_listed(node, range, run.header));
       MENDFS_CO_TRY_VOID(co_await offer_copies(node, range, run.header));
     }
-    if (page->reply.end) co_return Loss(page->reply.lost_up_to, page->reply.lost_later_cuts);
-    cursor = page->reply.cursor;
+    if (page.reply.end) co_return Loss(page.reply.lost_up_to, page.reply.lost_later_cuts);
+    cursor = page.reply.cursor;
     co_await node.store.clients().make_way(store::BackgroundWork::Rebuild);
   }
 }

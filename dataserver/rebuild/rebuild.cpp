@@ -388,10 +388,7 @@ Task<Result<bool>> Rebuild::Impl::fetch_cuts(Source* source) {
     source->pull.skip_cuts(cuts.heard);
     co_return false;
   }
-  while (source->pull.is_at_cuts()) {
-    const Result<bool> listed = co_await source->pull.step();
-    if (!listed) co_return listed.error();
-  }
+  while (source->pull.is_at_cuts()) MENDFS_CO_TRY_VOID(co_await source->pull.step());
   cuts.heard = source->pull.cuts_heard();
   cuts.serve_until = env_.loop.now() + kCutsServeFor;
   co_return false;

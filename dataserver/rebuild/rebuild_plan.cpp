@@ -37,8 +37,7 @@ HeartbeatNews news_of(const store::Superblock& superblock, const protocol::Heart
   // Every start of whatever store is in this slot gets a higher term. The generation says less: a store that has just
   // been rebuilt is not yet the confirmed one.
   const bool is_old = superblock.term_granted < request.confirmed_term;
-  const bool claims_any = std::any_of(superblock.ranges.begin(), superblock.ranges.end(),
-                                      [](const store::RangeState& range) { return range.complete; });
+  const bool claims_any = std::ranges::any_of(superblock.ranges, &store::RangeState::complete);
   // A copy that was made during a rebuild claims nothing, but has taken writes.
   news.is_outdated = is_old && (claims_any || superblock.term_confirmed != 0);
   // Only the store that was reserved for the ring has missed nothing; one in an emptied directory may have, as a copy.

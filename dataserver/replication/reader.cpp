@@ -194,13 +194,9 @@ protocol::ServedTask<ReadRequest> Reader::read(ReadRequest request, protocol::Ro
   }
   auto reading = is_plain ? node_.store.read_all(request.file.inode, std::move(wishes))
                           : read_layers(node_, &request.file, std::move(wishes));
-  Result<std::vector<std::vector<store::ReadPiece>>> found = co_await std::move(reading);
-  if (!found) {
-    node_.stop_if_store_failed(found.error());
-    co_return found.error();
-  }
+  MENDFS_CO_TRY(std::vector<std::vector<store::ReadPiece>> found, node_.checked(co_await std::move(reading)));
   Served<ReadRequest> answer;
-  auto pieces = found->begin();
+  auto pieces = found.begin();
   for (std::uint32_t i = 0; i < request.parts.size(); ++i) {
     const protocol::ReadPart& part = request.parts[i];
     if (before[i] == Completeness::Complete) {
@@ -274,17 +270,14 @@ protocol::ServedTask<MapRequest> Reader::map(MapRequest request) {
     MENDFS_CO_TRY_VOID(admit_cuts_to_look(node_, request.file));
     const auto is_complete = [&] { return completeness_for(protocol::Role::Client, range) == Completeness::Complete; };
     const bool was_complete = is_complete();
-    Result<store::DataBlocks> found = co_await list_layers(node_, &request.file, first, request.with_holes);
-    if (!found) {
-      node_.stop_if_store_failed(found.error());
-      co_return found.error();
-    }
+    MENDFS_CO_TRY(store::DataBlocks found,
+                  node_.checked(co_await list_layers(node_, &request.file, first, request.with_holes)));
     // The file may have been moved while the index was loaded, and looks empty then.
     MENDFS_CO_TRY_VOID(admit_cuts_to_look(node_, request.file));
     // The store waits for nothing once it looks, so what it has not found is absent if the range is complete now.
     // Between two layers it has waited, so with those the range must have been complete before, too.
     if (is_complete() && (was_complete || request.file.below.empty()) && !has_lost(node_, request.file, range))
-      answer.reply.ranges.push_back({range, std::move(found->runs), found->known_until});
+      answer.reply.ranges.push_back({range, std::move(found.runs), found.known_until});
   }
   co_return answer;
 }
@@ -398,23 +391,19 @@ protocol::ServedTask<ListRequest> Reader::list(ListRequest request) {
       request.only_cuts
           ? node_.store.list_cuts(request.cursor)
           : node_.store.list_heads(request.range, request.above, request.cursor, run_count, request.cuts_from);
-  Result<store::Listed> listed = co_await std::move(listing);
-  if (!listed) {
-    node_.stop_if_store_failed(listed.error());
-    co_return listed.error();
-  }
+  MENDFS_CO_TRY(store::Listed listed, node_.checked(co_await std::move(listing)));
   Served<ListRequest> answer;
   protocol::ListReply& reply = answer.reply;
-  reply.runs = std::move(listed->runs);
+  reply.runs = std::move(listed.runs);
   std::erase_if(reply.runs,
                 [&](const RunSummary& run) { return node_.is_in_doubt(request.range, run.header.version); });
   reply.returned = node_.has_returned(request.range);
-  reply.cuts = std::move(listed->cuts);
-  reply.dead = std::move(listed->dead);
-  reply.cursor = listed->cursor;
-  reply.end = listed->end;
+  reply.cuts = std::move(listed.cuts);
+  reply.dead = std::move(listed.dead);
+  reply.cursor = listed.cursor;
+  reply.end = listed.end;
   const Completeness completeness = node_.completeness(request.range);
-  reply.complete = was_complete && completeness == Completeness::Complete && !listed->damaged;
+  reply.complete = was_complete && completeness == Completeness::Complete && !listed.damaged;
   reply.rebuilding = node_.needs_a_source(request.range);
   reply.generation = node_.store.generation();
   reply.blocks_total = node_.store.block_count(request.range);

@@ -207,12 +207,11 @@ ServedTask<WriteRequest> Replica::serve(WriteRequest request, Buffer data, Calle
   co_await impl_->node.metadata_guard().before_write();
   MENDFS_CO_TRY(const std::shared_ptr<Primary> primary, impl_->primaries.find(request));
   const std::uint64_t epoch = request.file.epoch;
-  Result<WriteReply> reply = co_await primary->write(std::move(request), std::move(data));
-  if (!reply) co_return reply.error();
+  MENDFS_CO_TRY(WriteReply reply, co_await primary->write(std::move(request), std::move(data)));
   // It may have waited for the other holders through a restore that did not ask this server, and so lacks its layer.
   MENDFS_CO_TRY_VOID(impl_->node.check_after_restore(epoch));
   Served<WriteRequest> answer;
-  answer.reply = std::move(*reply);
+  answer.reply = std::move(reply);
   co_return answer;
 }
 ServedTask<DirectWriteRequest> Replica::serve(DirectWriteRequest request, Buffer data, Caller) {
@@ -298,11 +297,9 @@ Task<Result<void>> Replica::Impl::mend_former_layers(FileRef file, std::vector<B
     if (known.deleted) continue;
     for (const BlockRun& blocks : runs) {
       MENDFS_CO_TRY_VOID(node.check_blocks(file, blocks));
-      const Result<std::vector<store::ReadPiece>> pieces =
-          co_await node.store.read(number, blocks, store::ReadWhat::VerifiedDigests);
-      if (!pieces) node.stop_if_store_failed(pieces.error());
-      if (!pieces) co_return pieces.error();
-      for (const store::ReadPiece& piece : *pieces) {
+      MENDFS_CO_TRY(const std::vector<store::ReadPiece> pieces,
+                    node.checked(co_await node.store.read(number, blocks, store::ReadWhat::VerifiedDigests)));
+      for (const store::ReadPiece& piece : pieces) {
         if (piece.state != BlockState::Bad && piece.state != BlockState::Lost) continue;
         rare_branch<"repair: a file has changed since a damaged block of it was read">();
         MENDFS_CO_TRY(const Range range, node.check_blocks(file, piece.blocks));
@@ -346,10 +343,8 @@ ServedTask<SyncRequest> Replica::Impl::sync(SyncRequest request, Caller caller) 
     if (is_catching_up && caller.role != Role::Client && request.position > 0)
       co_return Error{ErrorCode::Unavailable, "catching up with the other replicas after a reboot"};
   }
-  Result<HolderPosition> synced = co_await node.sync(request.position);
-  if (!synced) co_return synced.error();
   Served<SyncRequest> answer;
-  answer.reply.durable = *synced;
+  MENDFS_CO_TRY(answer.reply.durable, co_await node.sync(request.position));
   answer.reply.earlier = node.store.superblock().earlier;
   if (request.range) {
     MENDFS_CO_TRY_VOID(check_has_all(node, request.lists, *request.range));
@@ -367,14 +362,10 @@ ServedTask<ForwardRequest> Replica::Impl::forward(ForwardRequest request, Buffer
   MENDFS_CO_TRY_VOID(licence.check_start_confirmed());
   if (request.runs.empty()) co_return Error{ErrorCode::Malformed, "a forward of nothing"};
   std::vector<RunSummary> summaries = std::move(request.runs);
-  Result<std::vector<Run>> runs = take_runs(node, request.range, std::move(summaries), data);
-  if (!runs) co_return runs.error();
-  const bool drops = runs->front().header.kind == RunKind::Unwritten;
-  Result<store::Position> stored = store_forwarded(request, std::move(*runs));
-  if (!stored) {
-    node.stop_if_store_failed(stored.error());
-    co_return stored.error();
-  }
+  MENDFS_CO_TRY(std::vector<Run> runs, take_runs(node, request.range, std::move(summaries), data));
+  const bool drops = runs.front().header.kind == RunKind::Unwritten;
+  const Result<store::Position> stored = node.checked(store_forwarded(request, std::move(runs)));
+  if (!stored) co_return stored.error();
   data = Buffer();  // whatever it lies in is of use to others before the answer leaves
   if (node.store.is_compaction_behind())
     co_await node.store.wait_for_compaction();
@@ -433,9 +424,7 @@ ServedTask<HandshakeRequest> Replica::Impl::handshake(HandshakeRequest request, 
   if (request.term > node.list_number(request.range)) {
     // Also if it is known already: another request may have changed it and still be saving.
     state->refused_below = request.term;
-    const Result<void> saved = co_await node.store.save_superblock();
-    if (!saved) node.stop_if_store_failed(saved.error());
-    if (!saved) co_return saved.error();
+    MENDFS_CO_TRY_VOID(node.checked(co_await node.store.save_superblock()));
   }
   // The lists may have changed meanwhile, and with them the ranges that this server has.
   MENDFS_CO_TRY_VOID(check_primary(node, caller, request.lists, request.range));

@@ -216,13 +216,11 @@ BlockMethods::Reply BlockMethods::write(protocol::FileRef file, BlockIndex block
   protocol::Caller caller;
   caller.role = protocol::Role::Tool;
   caller.session = session_;
-  Result<protocol::Served<protocol::WriteRequest>> served =
-      co_await replica_.serve(std::move(request), std::move(data), std::move(caller));
-  if (!served.ok()) co_return served.error();
+  MENDFS_CO_TRY(const auto served, co_await replica_.serve(std::move(request), std::move(data), std::move(caller)));
 
   answers::WrittenBlock members;
-  members.version = describe(served->reply.version);
-  for (const protocol::HolderPosition& holder : served->reply.holders) members.holders.push_back(holder.slot);
+  members.version = describe(served.reply.version);
+  for (const protocol::HolderPosition& holder : served.reply.holders) members.holders.push_back(holder.slot);
   co_return rpc::to_value(members);
 }
 
@@ -259,11 +257,9 @@ BlockMethods::Reply BlockMethods::repair(Parameters parameters) {
   caller.role = protocol::Role::Tool;
   caller.session = session_;
   Buffer nothing;
-  Result<protocol::Served<protocol::RepairRequest>> served =
-      co_await replica_.serve(std::move(request), std::move(nothing), std::move(caller));
-  if (!served.ok()) co_return served.error();
+  MENDFS_CO_TRY(const auto served, co_await replica_.serve(std::move(request), std::move(nothing), std::move(caller)));
   answers::RepairedBlocks members;
-  members.repaired = served->reply.repaired;
+  members.repaired = served.reply.repaired;
   co_return rpc::to_value(members);
 }
 

@@ -528,14 +528,10 @@ Task<Result<protocol::DeadReply>> Control::handle(protocol::DeadRequest request)
   replication::Node& node = parts_.replica.node();
   MENDFS_CO_TRY_VOID(check_cluster(request.cluster));
   MENDFS_CO_TRY_VOID(check_leader(parts_.store.superblock(), request.start));
-  const Result<std::uint64_t> news = parts_.store.add_dead(request.dead);
-  if (!news.ok()) {
-    node.stop_if_store_failed(news.error());
-    co_return news.error();
-  }
+  MENDFS_CO_TRY(const std::uint64_t news, node.checked(parts_.store.add_dead(request.dead)));
   // Most pages have none. Nothing is lost with a page that is not synced: the deletions go only after it is.
-  if (*news > 0) MENDFS_CO_TRY_VOID(co_await node.sync(UINT64_MAX));
-  co_return protocol::DeadReply{*news};
+  if (news > 0) MENDFS_CO_TRY_VOID(co_await node.sync(UINT64_MAX));
+  co_return protocol::DeadReply{news};
 }
 
 }  // namespace mendfs::dataserver

@@ -68,9 +68,7 @@ class Listing {
 Task<Result<void>> DirectoryStream::load(client::Filesystem* filesystem, std::uint64_t after, ListForm form) {
   const std::uint32_t count = page_size_;
   page_size_ = std::min(count * kGrowth, protocol::kDirectoryPageMax);
-  auto page = co_await filesystem->read_directory(inode_, after, count, form);
-  if (!page.ok()) co_return page.error();
-  page_ = std::move(*page);
+  MENDFS_CO_TRY(page_, co_await filesystem->read_directory(inode_, after, count, form));
   page_after_ = after;
   page_form_ = form;
   loaded_ = true;
@@ -94,8 +92,7 @@ Task<Result<std::string>> DirectoryStream::list(client::Filesystem* filesystem, 
   if (form != ListForm::Names && page_form_ == ListForm::Names) loaded_ = false;
   if (!position_after(after)) {
     page_size_ = after == 0 ? protocol::kDirectoryPageMax : kNamesAfterJump;
-    auto loaded = co_await load(filesystem, after, form);
-    if (!loaded.ok()) co_return loaded.error();
+    MENDFS_CO_TRY_VOID(co_await load(filesystem, after, form));
   }
   Listing listing(request, size, form);
   if (offset < kAfterSelf && !listing.add_self(".", inode_, kAfterSelf)) co_return listing.take();
@@ -115,8 +112,7 @@ Task<Result<std::string>> DirectoryStream::list(client::Filesystem* filesystem, 
       after = entry.cookie;
     }
     if (page_.end || !listing.empty()) co_return listing.take();
-    auto loaded = co_await load(filesystem, after, form);
-    if (!loaded.ok()) co_return loaded.error();
+    MENDFS_CO_TRY_VOID(co_await load(filesystem, after, form));
     next = position_after(after).value_or(page_.entries.size());
     if (page_.entries.empty()) co_return listing.take();
   }

@@ -142,9 +142,8 @@ class Requests {
   /// runs in between, as it would on the way back to run().
   template <class Reply>
   static Task<Result<void>> give_handle(fuse_req_t request, Task<Result<client::Opened>> opening, Reply reply) {
-    const Result<client::Opened> opened = co_await std::move(opening);
-    if (!opened.ok()) co_return opened.error();
-    reply(request, *opened);
+    MENDFS_CO_TRY(const client::Opened opened, co_await std::move(opening));
+    reply(request, opened);
     co_return Result<void>();
   }
 

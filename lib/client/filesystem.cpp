@@ -31,12 +31,11 @@ Filesystem::~Filesystem() = default;
 
 Task<Result<void>> Filesystem::mount() {
   OpenSessionRequest request = parts_->opening();
-  Result<OpenSessionRequest::Answer> answer = co_await parts_->meta.open_session(std::move(request));
-  if (!answer) co_return answer.error();
-  MENDFS_CO_TRY_VOID(co_await look_up_all(parts_->network, answer->ring, parts_->loop.now() + timing::kMountTimeout));
-  if (answer->ring.slots.size() < 2)
+  MENDFS_CO_TRY(const OpenSessionRequest::Answer answer, co_await parts_->meta.open_session(std::move(request)));
+  MENDFS_CO_TRY_VOID(co_await look_up_all(parts_->network, answer.ring, parts_->loop.now() + timing::kMountTimeout));
+  if (answer.ring.slots.size() < 2)
     co_return Error{ErrorCode::Malformed, "the metaserver named fewer than 2 dataservers"};
-  parts_->start(*answer);
+  parts_->start(answer);
   co_return Result<void>{};
 }
 
@@ -127,8 +126,7 @@ Task<Result<FolderReply>> Filesystem::ask_folder(FolderRequest request) {
 Task<Result<void>> Filesystem::sync_all() {
   const std::uint64_t reported = parts_->io.given_up_reported();
   const Result<void> files = co_await parts_->io.sync_all();
-  const Result<void> delivered = parts_->io.report_given_up(reported);
-  if (!delivered) co_return delivered;
+  MENDFS_CO_TRY_VOID(parts_->io.report_given_up(reported));
   co_return files;
 }
 

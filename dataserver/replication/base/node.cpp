@@ -100,9 +100,8 @@ protocol::Channel& Node::channel(Slot peer) {
   MENDFS_ASSERT(joined_ && peer != slot());
   std::unique_ptr<protocol::Channel>& channel = channels_[peer];
   if (channel) return *channel;
-  channel = std::make_unique<protocol::Channel>(
-      env.loop, env.network, Address(), [this, peer] { return make_hello(peer); },
-      protocol::Channel::Connect::OnDemand);
+  channel =
+      std::make_unique<protocol::Channel>(env.loop, env.network, Address(), [this, peer] { return make_hello(peer); });
   follow_address(peer, *channel);
   return *channel;
 }
@@ -257,21 +256,15 @@ Result<void> Node::admit_write(const protocol::FileRef& file) {
 
 Result<void> Node::record(std::span<const protocol::CutRecord> news) {
   if (news.empty()) return {};
-  Result<store::Position> recorded = store.add_cuts(news);
-  if (recorded) return {};
-  stop_if_store_failed(recorded.error());
-  return recorded.error();
+  MENDFS_TRY_VOID(checked(store.add_cuts(news)));
+  return {};
 }
 
 Task<Result<protocol::HolderPosition>> Node::sync(store::Position position) {
   if (store.durable() < std::min(position, store.position())) {
     // Repairs, and cuts that a reader has brought, are stored without a wait.
     co_await metadata_guard_.before_write();
-    Result<store::Position> synced = co_await store.sync();
-    if (!synced) {
-      stop_if_store_failed(synced.error());
-      co_return synced.error();
-    }
+    MENDFS_CO_TRY_VOID(checked(co_await store.sync()));
   }
   co_return position_here(store.durable());
 }

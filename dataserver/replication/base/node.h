@@ -130,6 +130,12 @@ class Node {
 
   /// The store has failed: tells main, once. Passes ordinary refusals by.
   void stop_if_store_failed(const Error& error);
+  /// Returns the result of a call to the store, after passing its error to stop_if_store_failed().
+  template <class T>
+  Result<T> checked(Result<T> result) {
+    if (!result.ok()) stop_if_store_failed(result.error());
+    return result;
+  }
   /// What a caller is told of an error. The failure of this server's disk is not the caller's: there are other copies,
   /// so the server is Unavailable, as any that is away.
   Error answer_for(const Error& error);

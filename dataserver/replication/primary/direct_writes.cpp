@@ -106,12 +106,7 @@ Result<void> DirectWrites::store_copy(const WriteRequest& request, Range range, 
   header.writer = request.id;
   header.version = promise.version;
   const std::vector<Buffer> nothing_old(plan.runs.size());
-  const Result<store::Position> stored =
-      node_.store.append(make_runs(plan, header, nothing_old), store::SpaceUse::Copies);
-  if (!stored) {
-    node_.stop_if_store_failed(stored.error());
-    return stored.error();
-  }
+  MENDFS_TRY_VOID(node_.checked(node_.store.append(make_runs(plan, header, nothing_old), store::SpaceUse::Copies)));
   window_.remember_whole(request.id, range, promise.version);
   window_.forget_below(request.id.session, request.answered_below);
   node_.store.set_committed(range, promise.committed);

@@ -17,7 +17,6 @@ std::size_t ForwardQueue::Entry::data_size() const {
 void ForwardQueue::add(Entry entry) {
   MENDFS_ASSERT(!entry.runs.empty());
   const InodeNumber inode = entry.inode();
-  count_ += 1;
   data_size_ += entry.data_size();
   std::deque<Entry>& file = files_[inode];
   const bool was_idle = file.empty() && !in_flight_.contains(inode);
@@ -32,7 +31,6 @@ std::optional<ForwardQueue::Message> ForwardQueue::next() {
   in_flight_.insert(inode);
   std::deque<Entry>& file = files_.at(inode);
   Message message;
-  message.number = next_number_++;
   std::size_t size = 0;
   std::size_t runs = 0;
   while (!file.empty()) {
@@ -50,10 +48,7 @@ std::optional<ForwardQueue::Message> ForwardQueue::next() {
 }
 
 void ForwardQueue::delivered(const Message& message) {
-  for (const Entry& entry : message.entries) {
-    count_ -= 1;
-    data_size_ -= entry.data_size();
-  }
+  for (const Entry& entry : message.entries) data_size_ -= entry.data_size();
   release(message.entries.front().inode());
 }
 

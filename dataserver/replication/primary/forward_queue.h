@@ -39,7 +39,6 @@ class ForwardQueue {
     std::size_t data_size() const;
   };
   struct Message {
-    std::uint64_t number = 0;
     std::vector<Entry> entries;  // of one file and session, in order
   };
 
@@ -51,16 +50,13 @@ class ForwardQueue {
   /// It goes back to where it was.
   void failed(Message message);
 
-  bool empty() const { return count_ == 0; }
-  std::size_t count() const { return count_; }  // entries, those in flight included
+  bool empty() const { return files_.empty(); }  // a file stays listed while it has a message in flight
   std::size_t data_size() const { return data_size_; }
 
  private:
   std::map<InodeNumber, std::deque<Entry>> files_;
   std::deque<InodeNumber> turn_;  // files that have something to send and nothing in flight, in order
   std::set<InodeNumber> in_flight_;
-  std::uint64_t next_number_ = 1;
-  std::size_t count_ = 0;
   std::size_t data_size_ = 0;
 
   void release(InodeNumber inode);

@@ -234,9 +234,8 @@ Task<Result<protocol::CheckedPart>> LayerMerger::look_at(Slot holder, const prot
   protocol::ReadRequest request{*layers, {}};
   request.parts.push_back({protocol::ReadMode::Index, blocks});
   const Time deadline = node_.env.loop.now() + timing::kPeerCallTimeout;
-  auto answer = co_await node_.channel(holder).call(std::move(request), std::vector<Buffer>(), deadline);
-  if (!answer) co_return answer.error();
-  for (const protocol::ReadRun& run : answer->reply.runs)
+  MENDFS_CO_TRY(auto answer, co_await node_.channel(holder).call(std::move(request), std::vector<Buffer>(), deadline));
+  for (const protocol::ReadRun& run : answer.reply.runs)
     seen.runs.push_back(as_compared(run.blocks, run.state, run.version, run.layer));
   co_return seen;
 }
@@ -268,14 +267,10 @@ Task<Result<std::vector<Run>>> LayerMerger::read(const Job* job, std::vector<Blo
     std::vector<store::ReadWish> wishes;
     wishes.reserve(blocks.size());
     for (const BlockRun& run : blocks) wishes.push_back({run, store::ReadWhat::VerifiedData, 0, limit});
-    auto found = co_await node_.store.read_all(job->source.inode, std::move(wishes));
-    if (!found) {
-      node_.stop_if_store_failed(found.error());
-      co_return found.error();
-    }
+    MENDFS_CO_TRY(auto found, node_.checked(co_await node_.store.read_all(job->source.inode, std::move(wishes))));
     std::vector<Run> runs;
     std::vector<BlockRun> bad;
-    for (std::vector<store::ReadPiece>& pieces : *found) {
+    for (std::vector<store::ReadPiece>& pieces : found) {
       for (store::ReadPiece& piece : pieces) {
         if (piece.state == protocol::BlockState::Data || piece.state == protocol::BlockState::Hole)
           runs.push_back(run_to_move(std::move(piece)));

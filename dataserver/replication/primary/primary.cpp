@@ -52,13 +52,9 @@ Task<WriteOutcome> Primary::write(WriteRequest request, Buffer data) {
   if (std::optional<WriteWindow::Known> known = window_.find(id, range_); known && known->is_whole)
     co_return co_await answer_stored(known->version);
   MENDFS_CO_TRY_VOID(node_.admit_cuts(request.file));
-  Result<void> ready = co_await gate_.until_ready();
-  if (!ready) co_return ready.error();
+  MENDFS_CO_TRY_VOID(co_await gate_.until_ready());
   if (!node_.is_complete(range_)) MENDFS_CO_TRY_VOID(co_await hear_of_seal(&request));
-  if (request.retry && !window_.find(id, range_)) {
-    Result<void> asked = co_await retries_.ask_others(id);
-    if (!asked) co_return asked.error();
-  }
+  if (request.retry && !window_.find(id, range_)) MENDFS_CO_TRY_VOID(co_await retries_.ask_others(id));
   // It may have arrived a second time while this one waited, and be on its way, or stored, or answered.
   MENDFS_CO_TRY_VOID(gate_.check_request(request));
   std::optional<WriteWindow::Known> known = window_.find(id, range_);
@@ -117,12 +113,10 @@ Task<WriteOutcome> Primary::join(std::shared_ptr<WriteOperation> operation, bool
 
 /// It is on all copies already. Where in their logs nobody remembers: all that is there is made durable.
 Task<WriteOutcome> Primary::answer_stored(Version version) {
-  Result<void> ready = co_await gate_.until_ready();
-  if (!ready) co_return ready.error();
+  MENDFS_CO_TRY_VOID(co_await gate_.until_ready());
   const std::vector<Slot> others = replicas_.slots();
-  Result<std::vector<HolderPosition>> synced = co_await sync_.sync_all(others);
-  if (!synced) co_return synced.error();
-  co_return WriteReply{version, std::move(*synced), {}};
+  MENDFS_CO_TRY(std::vector<HolderPosition> synced, co_await sync_.sync_all(others));
+  co_return WriteReply{version, std::move(synced), {}};
 }
 
 Task<void> Primary::run(std::shared_ptr<WriteOperation> operation, WriteRequest request, Buffer data) {
@@ -150,22 +144,20 @@ Task<void> Primary::run(std::shared_ptr<WriteOperation> operation, WriteRequest 
 }
 
 Task<Result<void>> Primary::apply(std::shared_ptr<WriteOperation> operation, WriteRequest* request, Buffer data) {
-  Result<WritePlan> plan = plan_write(*request, std::move(data));
-  if (!plan) co_return plan.error();
-  const BlockMutex::Lock lock = co_await order_.lock(request->file.inode, plan->blocks());
+  MENDFS_CO_TRY(WritePlan plan, plan_write(*request, std::move(data)));
+  const BlockMutex::Lock lock = co_await order_.lock(request->file.inode, plan.blocks());
   const std::optional<WriteWindow::Known> seen = window_.find(request->id, range_);
   if (seen) {
-    std::vector<BlockRun> blocks = plan->blocks();
-    Result<bool> is_stored = co_await retries_.is_everywhere(*request, std::move(blocks), seen->version);
-    if (!is_stored) co_return is_stored.error();
-    if (*is_stored) {
+    std::vector<BlockRun> blocks = plan.blocks();
+    MENDFS_CO_TRY(const bool is_stored, co_await retries_.is_everywhere(*request, std::move(blocks), seen->version));
+    if (is_stored) {
       window_.remember_whole(request->id, range_, seen->version);
       operation->version = seen->version;
       operation->was_stored = true;
       co_return Result<void>();
     }
   }
-  co_return co_await order_.apply(std::move(operation), request, &*plan, WriteOrder::LostBlocks::Refuse);
+  co_return co_await order_.apply(std::move(operation), request, &plan, WriteOrder::LostBlocks::Refuse);
 }
 
 }  // namespace mendfs::replication

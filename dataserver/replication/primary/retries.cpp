@@ -38,13 +38,9 @@ Task<Result<void>> Retries::ask_others(WriteId id) {
 
 Task<Result<bool>> Retries::is_everywhere(protocol::WriteRequest write, std::vector<BlockRun> blocks, Version version) {
   for (const BlockRun& run : blocks) {
-    Result<std::vector<store::ReadPiece>> pieces =
-        co_await node_.store.read(write.file.inode, run, store::ReadWhat::VerifiedDigests);
-    if (!pieces) {
-      node_.stop_if_store_failed(pieces.error());
-      co_return pieces.error();
-    }
-    const bool is_here = std::all_of(pieces->begin(), pieces->end(), [&](const store::ReadPiece& piece) {
+    MENDFS_CO_TRY(std::vector<store::ReadPiece> pieces,
+                  node_.checked(co_await node_.store.read(write.file.inode, run, store::ReadWhat::VerifiedDigests)));
+    const bool is_here = std::all_of(pieces.begin(), pieces.end(), [&](const store::ReadPiece& piece) {
       return has_it(piece.state, piece.version, version, write.was_direct);
     });
     if (!is_here) {

@@ -25,11 +25,10 @@ Task<Result<void>> WriteOrder::apply(std::shared_ptr<WriteOperation> operation, 
     for (const PlannedRun& run : plan->runs) {
       if (!run.partial) continue;
       protocol::FileRef file = request->file;
-      Result<OldBlock> old = co_await old_blocks_.read(std::move(file), run.blocks);
-      if (!old) co_return old.error();
-      if (old->is_lost && lost_blocks == LostBlocks::Refuse)
+      MENDFS_CO_TRY(OldBlock old, co_await old_blocks_.read(std::move(file), run.blocks));
+      if (old.is_lost && lost_blocks == LostBlocks::Refuse)
         co_return Error{ErrorCode::Io, "part of a block of which no good copy is left"};
-      old_blocks.push_back(std::move(*old));
+      old_blocks.push_back(std::move(old));
     }
     // From here to the append nothing waits.
     MENDFS_CO_TRY_VOID(gate_.check_request(*request));
@@ -105,14 +104,10 @@ RunHeader WriteOrder::header_of(const protocol::WriteRequest& request, Version v
 }
 
 Result<void> WriteOrder::store_runs(WriteOperation& operation, const std::vector<Run>& runs, store::SpaceUse use) {
-  const Result<store::Position> appended = node_.store.append(runs, use);
-  if (!appended) {
-    node_.stop_if_store_failed(appended.error());
-    return appended.error();
-  }
+  MENDFS_TRY(const store::Position appended, node_.checked(node_.store.append(runs, use)));
   operation.version = runs.front().header.version;
   operation.appended_at = node_.env.loop.now();
-  operation.positions.push_back(node_.position_here(*appended));
+  operation.positions.push_back(node_.position_here(appended));
   for (const Slot slot : replicas_.slots()) operation.waits_for.insert(slot);
   return {};
 }

@@ -76,10 +76,7 @@ Task<Result<void>> Handshake::shake(std::uint64_t term) {
   // What a holder has that was away for a while, nobody may have been told of.
   if (!reply.returned) MENDFS_CO_TRY_VOID(co_await pull(reply.complete ? std::min(own, reply.watermark) : own));
   // One that is being rebuilt pulls what it needs by itself.
-  if (reply.complete) {
-    Result<void> pushed = co_await push(term, reply.watermark);
-    if (!pushed) co_return pushed;
-  }
+  if (reply.complete) MENDFS_CO_TRY_VOID(co_await push(term, reply.watermark));
   theirs_.clear();
   reply_ = reply;
   done_ = true;
@@ -99,9 +96,8 @@ Task<Result<void>> Handshake::pull(Version above) {
   pull.on_listed([this](const RunSummary& run) { theirs_.insert(same(run.header)); });
   pull.on_pulled(on_pulled_);
   for (;;) {
-    Result<bool> at_end = co_await pull.step();
-    if (!at_end) co_return at_end.error();
-    if (*at_end) co_return Result<void>();
+    MENDFS_CO_TRY(const bool at_end, co_await pull.step());
+    if (at_end) co_return Result<void>();
   }
 }
 
@@ -111,8 +107,7 @@ Task<Result<void>> Handshake::push(std::uint64_t term, Version above) {
     Result<store::Listed> listed =
         co_await node_.store.list_heads(range_, above, cursor, page_size(kListedPerPage), UINT64_MAX);
     if (!listed) co_return listed.error();
-    Result<void> pushed = co_await push_page(term, std::move(listed->runs));
-    if (!pushed) co_return pushed;
+    MENDFS_CO_TRY_VOID(co_await push_page(term, std::move(listed->runs)));
     if (listed->end) co_return Result<void>();
     cursor = listed->cursor;
   }
@@ -124,14 +119,12 @@ Task<Result<void>> Handshake::push_page(std::uint64_t term, std::vector<RunSumma
   for (const RunSummary& summary : listed) {
     // It may be all that was written since the last sync, and writes wait.
     if (theirs_.contains(same(summary.header))) continue;
-    Result<store::Fetched> fetched = co_await node_.store.fetch(summary.header.inode, summary.header.blocks);
-    if (!fetched) co_return fetched.error();
-    for (Run& run : fetched->runs) {
+    MENDFS_CO_TRY(store::Fetched fetched, co_await node_.store.fetch(summary.header.inode, summary.header.blocks));
+    for (Run& run : fetched.runs) {
       const bool fits = gathered.empty() || (gathered.front().header.inode == run.header.inode &&
                                              size + run.data.size() <= kMessageSizeMax);
       if (!fits) {
-        Result<void> sent = co_await send(term, std::exchange(gathered, {}));
-        if (!sent) co_return sent;
+        MENDFS_CO_TRY_VOID(co_await send(term, std::exchange(gathered, {})));
         size = 0;
       }
       size += run.data.size();
@@ -143,22 +136,20 @@ Task<Result<void>> Handshake::push_page(std::uint64_t term, std::vector<RunSumma
 }
 
 Task<Result<void>> Handshake::send(std::uint64_t term, std::vector<Run> runs) {
-  Result<store::FileCuts> known = node_.store.cuts(runs.front().header.inode);
-  if (!known) co_return known.error();
+  MENDFS_CO_TRY(const store::FileCuts known, node_.store.cuts(runs.front().header.inode));
   rare_branch<"handshake: the primary sends runs that a holder lacks">();
   protocol::ForwardRequest request;
   request.term = term;
   request.lists = node_.list_number(range_);
   request.range = range_;
-  request.cuts = known->cuts;
+  request.cuts = known.cuts;
   std::vector<Buffer> data;
   for (Run& run : runs) {
     request.runs.push_back({run.header, std::move(run.digests)});
     if (!run.data.empty()) data.push_back(std::move(run.data));
   }
   const Time deadline = node_.env.loop.now() + timing::kForwardTimeout;
-  auto answer = co_await node_.channel(holder_).call(std::move(request), std::move(data), deadline);
-  if (!answer) co_return answer.error();
+  MENDFS_CO_TRY_VOID(co_await node_.channel(holder_).call(std::move(request), std::move(data), deadline));
   co_return Result<void>();
 }
 

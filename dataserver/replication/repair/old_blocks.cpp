@@ -67,13 +67,9 @@ Task<Result<OldBlock>> OldBlocks::read_layer(FileRef file, BlockRun block) {
     others_asked = true;
   }
   for (;;) {
-    const Result<std::vector<store::ReadPiece>> pieces =
-        co_await node_.store.read(file.inode, block, store::ReadWhat::VerifiedData);
-    if (!pieces) {
-      node_.stop_if_store_failed(pieces.error());
-      co_return pieces.error();
-    }
-    const store::ReadPiece& piece = pieces->front();
+    MENDFS_CO_TRY(const std::vector<store::ReadPiece> pieces,
+                  node_.checked(co_await node_.store.read(file.inode, block, store::ReadWhat::VerifiedData)));
+    const store::ReadPiece& piece = pieces.front();
     if (piece.state != store::BlockState::Bad) {
       // Being rebuilt: what is here, or is not yet, is older than what the others have lost.
       if (piece.version < mended.newest_bad) co_return lost_block(piece);

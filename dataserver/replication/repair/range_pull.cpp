@@ -81,18 +81,15 @@ Task<Result<void>> RangePull::pull_page() {
   request.only_cuts = only_cuts_;
   request.cuts_from = cuts_from_;
   const Time deadline = node_.env.loop.now() + timing::kPeerCallTimeout;
-  auto listed = co_await node_.channel(source_).call(std::move(request), std::vector<Buffer>(), deadline);
-  if (!listed) co_return listed.error();
-  const protocol::ListReply& page = listed->reply;
+  MENDFS_CO_TRY(auto listed, co_await node_.channel(source_).call(std::move(request), std::vector<Buffer>(), deadline));
+  const protocol::ListReply& page = listed.reply;
   for (const RunSummary& run : page.runs) co_await node_.store.load_index(run.header.inode, run.header.blocks);
-  Result<void> noted = record_answer(page);
-  if (!noted) co_return noted.error();
-  Result<std::vector<Batch>> batches = lacking(page.runs);
-  if (!batches) co_return batches.error();
-  for (std::size_t begin = 0; begin < batches->size(); begin += kBatchesInFlight) {
+  MENDFS_CO_TRY_VOID(record_answer(page));
+  MENDFS_CO_TRY(std::vector<Batch> batches, lacking(page.runs));
+  for (std::size_t begin = 0; begin < batches.size(); begin += kBatchesInFlight) {
     std::vector<Task<Result<void>>> pulls;
-    for (std::size_t i = begin; i < std::min(begin + kBatchesInFlight, batches->size()); ++i)
-      pulls.push_back(pull_batch(std::move((*batches)[i])));
+    for (std::size_t i = begin; i < std::min(begin + kBatchesInFlight, batches.size()); ++i)
+      pulls.push_back(pull_batch(std::move(batches[i])));
     std::vector<Result<void>> pulled = co_await all_of(node_.env.loop, std::move(pulls));
     for (const Result<void>& result : pulled)
       if (!result) co_return result.error();
@@ -143,20 +140,13 @@ Result<void> RangePull::record_answer(const protocol::ListReply& reply) {
   source_has_hidden_ = source_has_hidden_ || reply.returned;
   lost_below_ = reply.lost_below;
   blocks_total_ = reply.blocks_total;
-  for (const NumberPage& dead : reply.dead) {
-    const Result<std::uint64_t> recorded = node_.store.add_dead(dead);
-    if (recorded) continue;
-    node_.stop_if_store_failed(recorded.error());
-    return recorded.error();
-  }
+  for (const NumberPage& dead : reply.dead) MENDFS_TRY_VOID(node_.checked(node_.store.add_dead(dead)));
   return record_cuts(reply.cuts);
 }
 
 Result<void> RangePull::record_cuts(const std::vector<protocol::CutRecord>& cuts) const {
-  Result<store::Position> recorded = node_.store.add_cuts(cuts);
-  if (recorded) return {};
-  node_.stop_if_store_failed(recorded.error());
-  return recorded.error();
+  MENDFS_TRY_VOID(node_.checked(node_.store.add_cuts(cuts)));
+  return {};
 }
 
 Result<std::vector<RangePull::Batch>> RangePull::lacking(const std::vector<RunSummary>& listed) {
@@ -217,14 +207,13 @@ Task<Result<protocol::FetchReply>> RangePull::fetch(Slot holder, std::vector<pro
   request.range = range_;
   request.parts = std::move(parts);
   const Time deadline = node_.env.loop.now() + timing::kPeerCallTimeout;
-  auto answer = co_await node_.channel(holder).call(std::move(request), std::vector<Buffer>(), deadline);
-  if (!answer) co_return answer.error();
+  MENDFS_CO_TRY(auto answer, co_await node_.channel(holder).call(std::move(request), std::vector<Buffer>(), deadline));
   // If blocks were cut off, the cut must be known here, or a reader that has not heard of it would get zeros.
-  MENDFS_CO_TRY_VOID(record_cuts(answer->reply.cuts));
-  MENDFS_CO_TRY(std::vector<Run> taken, take_runs(node_, range_, std::move(answer->reply.runs), answer->data));
+  MENDFS_CO_TRY_VOID(record_cuts(answer.reply.cuts));
+  MENDFS_CO_TRY(std::vector<Run> taken, take_runs(node_, range_, std::move(answer.reply.runs), answer.data));
   MENDFS_CO_TRY_VOID(verify_runs(taken));
   *runs = std::move(taken);
-  co_return std::move(answer->reply);
+  co_return std::move(answer.reply);
 }
 
 Result<void> RangePull::note_damaged(const Batch& batch, const protocol::FetchMiss& miss) {
@@ -333,11 +322,7 @@ void RangePull::note_without_copy(InodeNumber inode, const BlockRun& blocks) {
 
 Result<void> RangePull::store_runs(const std::vector<Run>& runs) const {
   if (runs.empty()) return {};
-  Result<store::Position> stored = node_.store.append(runs, store::SpaceUse::Copies);
-  if (!stored) {
-    node_.stop_if_store_failed(stored.error());
-    return stored.error();
-  }
+  MENDFS_TRY_VOID(node_.checked(node_.store.append(runs, store::SpaceUse::Copies)));
   return {};
 }
 

@@ -50,8 +50,7 @@ Task<Result<RepairOutcome>> Repairer::repair(InodeNumber inode, Range range, Blo
   event.found = node_.env.loop.wall_now();
   for (std::uint32_t begin = 0; begin < blocks.count; begin += page_size(kChunkBlocks)) {
     const BlockRun chunk{blocks.at(begin), blocks.step, std::min(page_size(kChunkBlocks), blocks.count - begin)};
-    Result<void> done = co_await repair_chunk(range, chunk, event, &outcome);
-    if (!done) co_return done.error();
+    MENDFS_CO_TRY_VOID(co_await repair_chunk(range, chunk, event, &outcome));
   }
   co_return outcome;
 }
@@ -78,10 +77,8 @@ Task<Result<void>> Repairer::fetch_cuts(InodeNumber inode, Range range, BlockRun
     const Time deadline = node_.env.loop.now() + timing::kPeerCallTimeout;
     auto answer = co_await node_.channel(holder).call(std::move(request), std::vector<Buffer>(), deadline);
     if (!answer || !answer->reply.complete) continue;
-    const Result<store::Position> recorded = node_.store.add_cuts(answer->reply.cuts);
-    if (recorded) co_return Result<void>();
-    node_.stop_if_store_failed(recorded.error());
-    co_return recorded.error();
+    MENDFS_CO_TRY_VOID(node_.checked(node_.store.add_cuts(answer->reply.cuts)));
+    co_return Result<void>();
   }
   co_return Error{ErrorCode::Unavailable, "being rebuilt, and no complete replica answers"};
 }
@@ -115,15 +112,10 @@ Task<Result<void>> Repairer::repair_chunk(Range range, BlockRun blocks, DamageEv
       continue;
     }
     // Looked at after the answer came: forwards may have mended it meanwhile.
-    Result<std::vector<store::ReadPiece>> own =
-        co_await node_.store.read(inode, blocks, store::ReadWhat::VerifiedDigests);
-    if (!own) {
-      node_.stop_if_store_failed(own.error());
-      co_return own.error();
-    }
+    MENDFS_CO_TRY(std::vector<store::ReadPiece> own,
+                  node_.checked(co_await node_.store.read(inode, blocks, store::ReadWhat::VerifiedDigests)));
     DamageEvent mended = event;
-    Result<void> installed = install(range, *own, *fetched, holder, mended);
-    if (!installed) co_return installed.error();
+    MENDFS_CO_TRY_VOID(install(range, own, *fetched, holder, mended));
     outcome->repaired += mended.count;
     if (mended.count > 0) {
       mended.source = holder;
@@ -133,7 +125,7 @@ Task<Result<void>> Repairer::repair_chunk(Range range, BlockRun blocks, DamageEv
     if (!answer->reply.complete) continue;
     for (const protocol::FetchMiss& miss : answer->reply.misses)
       if (miss.state == protocol::BlockState::Bad) outcome->newest_bad = std::max(outcome->newest_bad, miss.version);
-    keep_older(*own, std::move(*fetched), answer->reply.misses, &outcome->older);
+    keep_older(own, std::move(*fetched), answer->reply.misses, &outcome->older);
   }
   co_return co_await log_unmended(blocks, std::move(event), begun);
 }
@@ -227,11 +219,7 @@ Result<void> Repairer::install(Range range, const std::vector<store::ReadPiece>&
     }
   }
   if (better.empty()) return {};
-  Result<store::Position> stored = node_.store.append(better, store::SpaceUse::Copies);
-  if (!stored) {
-    node_.stop_if_store_failed(stored.error());
-    return stored.error();
-  }
+  MENDFS_TRY_VOID(node_.checked(node_.store.append(better, store::SpaceUse::Copies)));
   for (const Run& run : better) on_installed_(range, run, source);
   node_.blocks_mended += event.count;
   if (event.count > 0)

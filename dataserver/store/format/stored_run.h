@@ -44,7 +44,6 @@ struct StoredRun {
   std::uint32_t block_size() const { return 1u << block_bits; }
   /// Stored bytes of this part's last unit; zeros beyond.
   std::uint32_t own_last_size() const { return skip + count == record_count ? last_size : block_size(); }
-  bool same_write(const StoredRun& other) const { return cut == other.cut && version == other.version; }
   bool operator==(const StoredRun&) const = default;
 
   /// The index keeps `first` in the key.

@@ -44,8 +44,7 @@ std::vector<Blocked> WaitLog::blocked() const {
 }
 
 bool WaitLog::has_blocked() const {
-  return std::any_of(entries_.begin(), entries_.end(),
-                     [](const Entry* entry) { return entry->waited() >= timing::kBlockedLogAfter; });
+  return std::ranges::any_of(entries_, [](const Entry* entry) { return entry->waited() >= timing::kBlockedLogAfter; });
 }
 
 Task<void> WaitLog::report() {

@@ -35,8 +35,7 @@ std::optional<protocol::ReadDirectoryReply> Listings::page(InodeNumber directory
   const auto found = listings_.find(directory);
   if (found == listings_.end()) return std::nullopt;
   const Listing& listing = found->second;
-  auto next = std::upper_bound(listing.entries.begin(), listing.entries.end(), cookie,
-                               [](std::uint64_t after, const Entry& entry) { return after < entry.cookie; });
+  auto next = std::ranges::upper_bound(listing.entries, cookie, {}, &Entry::cookie);
   if (next == listing.entries.end() && !listing.has_end) return std::nullopt;
   by_use_.splice(by_use_.begin(), by_use_, listing.place);
   protocol::ReadDirectoryReply page;

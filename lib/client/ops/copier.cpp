@@ -51,9 +51,8 @@ Task<Result<std::uint64_t>> Copier::copy_next(FilePlace from, FilePlace to, std:
   if (bytes.empty()) co_return std::uint64_t{0};
   co_await turn_for_long(loop_);
   PreparedWrite prepared = prepare_write(to.offset, std::move(bytes), block_size_of(to.handle));
-  const Result<std::uint32_t> written = co_await io_.write(to.handle, std::move(prepared), WriteFlags());
-  if (!written) co_return written.error();
-  co_return *written;
+  MENDFS_CO_TRY(const std::uint32_t written, co_await io_.write(to.handle, std::move(prepared), WriteFlags()));
+  co_return written;
 }
 
 }  // namespace mendfs::client

@@ -113,11 +113,10 @@ Task<Result<void>> FileIo::drop_capability(File file) {
 /// Nothing is set aside for what is allocated, but what cannot be stored is refused. `size`: beyond the file's end.
 Task<Result<void>> FileIo::check_space(std::uint64_t size) {
   if (size == 0) co_return Result<void>{};
-  const auto space = co_await meta_.call(protocol::StatFsRequest{});
-  if (!space) co_return space.error();
+  MENDFS_CO_TRY(const auto space, co_await meta_.call(protocol::StatFsRequest{}));
   // The metaserver knows nothing of the disks before the dataservers' first reports.
-  const bool is_known = space->reply.total_bytes > 0;
-  if (is_known && size > space->reply.free_bytes)
+  const bool is_known = space.reply.total_bytes > 0;
+  if (is_known && size > space.reply.free_bytes)
     co_return Error{ErrorCode::NoSpace, "more is to be allocated than the dataservers have free"};
   co_return Result<void>{};
 }

@@ -161,8 +161,7 @@ Task<Result<void>> LockDecider::release(Locked file, protocol::LockOwner owner, 
     request.owner = owner;
     request.bytes = bytes;
     request.has_written = changes != file->changes_reported;
-    const auto answer = co_await calls_.change(std::move(request));
-    if (!answer) co_return answer.error();
+    MENDFS_CO_TRY_VOID(co_await calls_.change(std::move(request)));
     file->changes_reported = changes;
   }
   file->held.release(owner, bytes);

@@ -81,8 +81,7 @@ Task<Result<LockOutcome>> LockProtocol::lock(LockWish wish) {
     at_once.waits = false;
     const Result<LockOutcome> outcome = co_await ask(file, at_once);
     if (!outcome || *outcome != LockOutcome::Taken) co_return outcome;
-    const Result<LockOutcome> released = co_await unlock(wish.inode, owner, ByteSpan{});
-    if (!released) co_return released;
+    MENDFS_CO_TRY_VOID(co_await unlock(wish.inode, owner, ByteSpan{}));
     if (!wish.waits) co_return outcome;
   }
   co_return co_await ask(file, wish);
@@ -118,15 +117,14 @@ Task<Result<LockOutcome>> LockProtocol::take(Locked file, std::shared_ptr<Pendin
     const bool is_limited = pending->wish.lock.owner.kind != LockKind::Append;
     if (is_limited && table_.lock_count() >= protocol::kLocksPerMountMax) co_return LockOutcome::TooMany;
     const std::uint64_t granted_here = decider_.granted_here();
-    const Result<LockResult> result = co_await decider_.take(file, pending->wish, &pending->before);
-    if (!result) co_return result.error();
-    if (*result == LockResult::Granted) {
+    MENDFS_CO_TRY(const LockResult result, co_await decider_.take(file, pending->wish, &pending->before));
+    if (result == LockResult::Granted) {
       // The metaserver sees no grant under a delegation, and would find deadlocks through this wait.
       if (has_waited && decider_.granted_here() != granted_here) co_await calls_.end_wait(pending->wait);
       co_return LockOutcome::Granted;
     }
-    if (*result == LockResult::TooMany) co_return LockOutcome::TooMany;
-    if (*result == LockResult::NotYet) {
+    if (result == LockResult::TooMany) co_return LockOutcome::TooMany;
+    if (result == LockResult::NotYet) {
       co_await retry.pause();
       continue;
     }

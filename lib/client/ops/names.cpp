@@ -58,21 +58,19 @@ Task<Result<Attributes>> Names::lookup(InodeNumber parent, std::string name) {
   LookupRequest request;
   request.parent = parent;
   request.name = name;
-  auto answer = co_await meta_.call(std::move(request), parent);
-  if (!answer) co_return answer.error();
-  cache_.learn(answer->reply, answer->as_of);
-  if (!is_snapshots_directory(answer->reply.inode)) cache_.learn_name(parent, name, answer->reply.inode, answer->as_of);
-  cache_.learn_alone(parent, answer->is_alone, answer->as_of);
-  inodes_.record_name(answer->reply.inode, std::move(name));
-  co_return inodes_.view(answer->reply, answer->change.epoch);
+  MENDFS_CO_TRY(const auto answer, co_await meta_.call(std::move(request), parent));
+  cache_.learn(answer.reply, answer.as_of);
+  if (!is_snapshots_directory(answer.reply.inode)) cache_.learn_name(parent, name, answer.reply.inode, answer.as_of);
+  cache_.learn_alone(parent, answer.is_alone, answer.as_of);
+  inodes_.record_name(answer.reply.inode, std::move(name));
+  co_return inodes_.view(answer.reply, answer.change.epoch);
 }
 
 Task<Result<Attributes>> Names::make(MakeRequest request) {
   MENDFS_CO_TRY_VOID(check_writable(options_));
   request.open_for_write = false;
-  const auto answer = co_await make_inode(std::move(request));
-  if (!answer) co_return answer.error();
-  co_return answer->reply;
+  MENDFS_CO_TRY(const auto answer, co_await make_inode(std::move(request)));
+  co_return answer.reply;
 }
 
 Task<Result<Answered<MakeRequest>>> Names::make_inode(MakeRequest request) {
@@ -90,8 +88,7 @@ Task<Result<Answered<MakeRequest>>> Names::make_inode(MakeRequest request) {
 template <class Request>
 Task<Result<void>> Names::change_directory(Request request) {
   MENDFS_CO_TRY_VOID(check_writable(options_));
-  auto answer = co_await meta_.call(std::move(request));
-  if (!answer) co_return answer.error();
+  MENDFS_CO_TRY_VOID(co_await meta_.call(std::move(request)));
   writer_.expect_space();
   co_return Result<void>{};
 }
@@ -164,21 +161,19 @@ Task<Result<ReadDirectoryReply>> Names::read_directory(InodeNumber inode, std::u
   request.inode = inode;
   request.cookie = cookie;
   request.count_max = count_max;
-  auto answer = co_await meta_.call(std::move(request), inode);
-  if (!answer) co_return answer.error();
-  cache_.learn_page(inode, cookie, answer->reply, answer->as_of);
-  cache_.learn_alone(inode, answer->is_alone, answer->as_of);
-  for (Dentry& entry : answer->reply.entries) entry.attributes = inodes_.view(entry.attributes, answer->change.epoch);
-  co_return std::move(answer->reply);
+  MENDFS_CO_TRY(auto answer, co_await meta_.call(std::move(request), inode));
+  cache_.learn_page(inode, cookie, answer.reply, answer.as_of);
+  cache_.learn_alone(inode, answer.is_alone, answer.as_of);
+  for (Dentry& entry : answer.reply.entries) entry.attributes = inodes_.view(entry.attributes, answer.change.epoch);
+  co_return std::move(answer.reply);
 }
 
 Task<Result<ChangedNamesRequest::Answer>> Names::changed_names(InodeNumber inode, FeedPosition since) {
   ChangedNamesRequest request;
   request.inode = inode;
   request.since = since;
-  auto answer = co_await meta_.call(request, inode);
-  if (!answer) co_return answer.error();
-  co_return std::move(answer->reply);
+  MENDFS_CO_TRY(auto answer, co_await meta_.call(request, inode));
+  co_return std::move(answer.reply);
 }
 
 /// Up to kWholePagesMax pages of a directory, for the cache alone. Requires: it is marked as being read.
@@ -196,9 +191,8 @@ Task<void> Names::read_whole(InodeNumber directory) {
 Task<Result<std::string>> Names::read_link(InodeNumber inode) {
   ReadLinkRequest request;
   request.inode = inode;
-  auto answer = co_await meta_.call(std::move(request), inode);
-  if (!answer) co_return answer.error();
-  co_return std::move(answer->reply.target);
+  MENDFS_CO_TRY(auto answer, co_await meta_.call(std::move(request), inode));
+  co_return std::move(answer.reply.target);
 }
 
 Task<Result<std::string>> Names::get_xattr(InodeNumber inode, std::string name) {
@@ -208,25 +202,22 @@ Task<Result<std::string>> Names::get_xattr(InodeNumber inode, std::string name) 
   GetXattrRequest request;
   request.inode = inode;
   request.name = std::move(name);
-  auto answer = co_await meta_.call(std::move(request), inode);
-  if (!answer) co_return answer.error();
-  co_return std::move(answer->reply.value);
+  MENDFS_CO_TRY(auto answer, co_await meta_.call(std::move(request), inode));
+  co_return std::move(answer.reply.value);
 }
 
 Task<Result<std::vector<std::string>>> Names::list_xattrs(InodeNumber inode) {
   ListXattrRequest request;
   request.inode = inode;
-  auto answer = co_await meta_.call(std::move(request), inode);
-  if (!answer) co_return answer.error();
-  co_return std::move(answer->reply.names);
+  MENDFS_CO_TRY(auto answer, co_await meta_.call(std::move(request), inode));
+  co_return std::move(answer.reply.names);
 }
 
 template <class Request>
 Task<Result<void>> Names::change_xattr(Request request) {
   MENDFS_CO_TRY_VOID(check_writable(options_));
   const InodeNumber inode = request.inode;
-  auto answer = co_await meta_.call(std::move(request), inode);
-  if (!answer) co_return answer.error();
+  MENDFS_CO_TRY_VOID(co_await meta_.call(std::move(request), inode));
   if (const File file = inodes_.find(inode)) {
     // An ACL is seen in the mode, and who writes has to know of capabilities.
     MENDFS_CO_TRY_VOID(co_await inodes_.refresh_uncut(file));
@@ -248,9 +239,8 @@ Task<Result<StatFsReply>> Names::statfs(InodeNumber at) {
   if (at != 0 && !inodes_.rooms.unreported().empty()) co_await report_closed();
   StatFsRequest request;
   request.at = at;
-  auto answer = co_await meta_.call(request);
-  if (!answer) co_return answer.error();
-  co_return answer->reply;
+  MENDFS_CO_TRY(const auto answer, co_await meta_.call(request));
+  co_return answer.reply;
 }
 
 /// It goes on if whoever asks gives up.
@@ -266,10 +256,9 @@ Task<Result<FolderReply>> Names::ask_folder(FolderRequest request, Time now) {
   const bool only_reads = request.only_reads();
   Task<Result<Answered<FolderRequest>>> call =
       only_reads ? meta_.call(std::move(request)) : meta_.try_call(std::move(request), now + kFolderChangeWaitMax);
-  auto answer = co_await std::move(call);
-  if (!answer) co_return answer.error();
+  MENDFS_CO_TRY(auto answer, co_await std::move(call));
   if (!only_reads) writer_.expect_space();
-  co_return std::move(answer->reply);
+  co_return std::move(answer.reply);
 }
 
 }  // namespace mendfs::client

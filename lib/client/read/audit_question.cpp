@@ -142,8 +142,7 @@ CopyState copy_state_of(protocol::BlockState state) {
 }
 
 void BlockCollector::add(Slot slot, const BlockRun& blocks) {
-  const auto place = std::lower_bound(collected_.begin(), collected_.end(), slot,
-                                      [](const SlotBlocks& known, Slot wanted) { return known.slot < wanted; });
+  const auto place = std::ranges::lower_bound(collected_, slot, {}, &SlotBlocks::slot);
   const bool is_known = place != collected_.end() && place->slot == slot;
   std::vector<BlockRun>& runs = is_known ? place->blocks : collected_.insert(place, {slot, {}})->blocks;
   if (!runs.empty() && runs.back().at(runs.back().count) == blocks.first)

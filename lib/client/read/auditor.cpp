@@ -199,9 +199,8 @@ Task<Result<void>> Auditor::ask(Slot slot, std::vector<Item> items) {
     all.insert(all.end(), blocks.begin(), blocks.end());
   }
   const std::size_t file_count = message.files.size();
-  auto answer = co_await servers_.call(slot, std::move(message), {}, loop_.now() + timing::kAuditTimeout);
-  if (!answer) co_return answer.error();
-  if (answer->reply.files.size() != file_count) {
+  MENDFS_CO_TRY(auto answer, co_await servers_.call(slot, std::move(message), {}, loop_.now() + timing::kAuditTimeout));
+  if (answer.reply.files.size() != file_count) {
     log_.error("audit refused server={} error=\"it answers other questions than it was asked\"", slot);
     co_return Result<void>{};
   }
@@ -215,7 +214,7 @@ Task<Result<void>> Auditor::ask(Slot slot, std::vector<Item> items) {
       first_part = 0;
     }
     last = &item.ref;
-    protocol::AuditAnswer& whole = answer->reply.files[file];
+    protocol::AuditAnswer& whole = answer.reply.files[file];
     const auto end_part = static_cast<std::uint32_t>(first_part + item.question.given.size());
     const std::span<protocol::AuditRun> own = runs_of(whole, first_part, end_part);
     for (protocol::AuditRun& run : own) run.part -= first_part;

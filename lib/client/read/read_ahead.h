@@ -40,9 +40,6 @@ class ReadAhead {
   /// soon there would be no room for others.
   void forget_old(Handle& handle) const;
 
-  /// Bytes fetched ahead or being fetched, of all handles.
-  std::uint64_t held_size() const { return *held_; }
-
  private:
   /// Enough to keep servers and network busy. With many readers, what comes before it can be verified would leave the
   /// processor's caches while it waits.
@@ -55,7 +52,7 @@ class ReadAhead {
 
   Loop& loop_;
   Reader& reader_;
-  std::shared_ptr<std::uint64_t> held_;  // outlives the handles' pieces
+  std::shared_ptr<std::uint64_t> held_;  // bytes fetched ahead or being fetched; outlives the handles' pieces
   std::shared_ptr<std::size_t> reads_under_way_;
   Places places_;
   Scope scope_;

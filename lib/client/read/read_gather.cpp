@@ -334,8 +334,7 @@ std::vector<AuditQuestion> ReadGather::audit_questions(Audited audited) const {
       };
       if (std::none_of(share.stretches.begin(), share.stretches.end(), is_asked)) continue;
       const Slot slot = share.holders[copy];
-      auto question = std::find_if(questions.begin(), questions.end(),
-                                   [slot](const AuditQuestion& known) { return known.slot == slot; });
+      auto question = std::ranges::find(questions, slot, &AuditQuestion::slot);
       if (question == questions.end()) question = questions.insert(question, {slot, {}});
       for (const Stretch& stretch : share.stretches)
         if (is_asked(stretch)) add_given(share, stretch, question->given);

@@ -39,9 +39,7 @@ Task<Result<Buffer>> Reader::read(File file, std::uint64_t offset, std::uint32_t
   const std::uint64_t writes = file->writes().change_count();
   Task<Result<Gather>> work =
       patience == Patience::AtOnce ? gather_at_once(file, offset, size) : gather(file, offset, size);
-  Result<Gather> gathered = co_await std::move(work);
-  if (!gathered) co_return gathered.error();
-  const Gather blocks = std::move(*gathered);
+  MENDFS_CO_TRY(const Gather blocks, co_await std::move(work));
   counters_.verified += blocks->count();
   auditor_.check(file, *blocks, writes);
 
@@ -65,8 +63,7 @@ Reader::Gather Reader::begin(const OpenFile& file, std::uint64_t offset, std::ui
 
 Task<Result<Reader::Gather>> Reader::gather_at_once(File file, std::uint64_t offset, std::uint32_t size) {
   Gather blocks = begin(*file, offset, size);
-  const Result<void> asked = co_await run_rounds(file->inode, blocks, true);
-  if (!asked) co_return asked.error();
+  MENDFS_CO_TRY_VOID(co_await run_rounds(file->inode, blocks, true));
   if (!blocks->is_served()) co_return Error{ErrorCode::Unavailable, "not all of it can be had now"};
   co_return blocks;
 }
@@ -82,8 +79,7 @@ Task<Result<Reader::Gather>> Reader::gather(File file, std::uint64_t offset, std
   for (;;) {
     const Result<void> asked = co_await run_rounds(file->inode, blocks, only_quick);
     if (asked.code() == ErrorCode::Stale || asked.code() == ErrorCode::StaleHandle) {
-      const Result<void> refreshed = co_await inodes_.refresh(file);
-      if (!refreshed) co_return refreshed.error();
+      MENDFS_CO_TRY_VOID(co_await inodes_.refresh(file));
       // A server that was told of a move long ago may know no more than that the bytes are gone.
       const bool is_moved = !blocks->file().has_same_layers(file->ref());
       if (!is_moved && asked.code() == ErrorCode::StaleHandle) co_return asked.error();

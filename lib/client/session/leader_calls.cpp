@@ -88,8 +88,7 @@ Task<void> LeaderCalls::watch_for_silence() {
   for (;;) {
     const Time begun = loop_.now();
     co_await sleep_for(loop_, kSilentMax);
-    const bool is_awaited = std::any_of(attempts_.begin(), attempts_.end(),
-                                        [](const Attempt& attempt) { return attempt.answer == Answer::Soon; });
+    const bool is_awaited = std::ranges::contains(attempts_, Answer::Soon, &Attempt::answer);
     if (!is_awaited) break;
     if (heard_ < begun) look();
   }

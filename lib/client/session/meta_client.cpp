@@ -97,10 +97,9 @@ Task<MetaClient::Reply> MetaClient::ask_once(std::string method, std::string pac
     co_return *shut_out_;
   }
   const Time sent = loop_.now();
-  Result<std::string> raw = co_await leader_.post(std::move(method), std::move(packed), deadline, answer);
-  if (!raw) co_return raw.error();
-  Result<protocol::MetaReply> reply = unpack<protocol::MetaReply>(*raw);
-  const Level level = reply ? reply->level : level_of_packed(*raw);
+  MENDFS_CO_TRY(const std::string raw, co_await leader_.post(std::move(method), std::move(packed), deadline, answer));
+  Result<protocol::MetaReply> reply = unpack<protocol::MetaReply>(raw);
+  const Level level = reply ? reply->level : level_of_packed(raw);
   if (level > newest_level()) co_return shut_out(level);
   // Such a metaserver has refused the session, with advice that suits only a rolling upgrade.
   if (level < kPromisedLevel && epoch_ == 0) co_return earlier_release(to_string(leader_.metaservers().leader()));

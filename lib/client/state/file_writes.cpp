@@ -24,8 +24,7 @@ bool FileWrites::has_queued() const {
 }
 
 bool FileWrites::has_in_flight() const {
-  return std::any_of(queues_.begin(), queues_.end(),
-                     [](const WriteQueue& queue) { return queue.in_flight_count() > 0; });
+  return std::ranges::any_of(queues_, [](const WriteQueue& queue) { return queue.in_flight_count() > 0; });
 }
 
 std::size_t FileWrites::cost() const {

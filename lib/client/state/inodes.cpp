@@ -47,10 +47,9 @@ Task<Result<protocol::Attributes>> Inodes::get_attributes(InodeNumber inode) {
   if (known) co_return view(*known, 0);
   protocol::GetAttributesRequest request;
   request.inode = inode;
-  auto answer = co_await meta_.call(std::move(request), inode);
-  if (!answer) co_return answer.error();
-  cache_.learn(answer->reply, answer->as_of);
-  co_return view(answer->reply, answer->change.epoch);
+  MENDFS_CO_TRY(const auto answer, co_await meta_.call(std::move(request), inode));
+  cache_.learn(answer.reply, answer.as_of);
+  co_return view(answer.reply, answer.change.epoch);
 }
 
 Task<Result<void>> Inodes::refresh(File file) {
@@ -83,8 +82,7 @@ Task<Result<void>> Inodes::look_for_freeze(File file) {
 Task<Result<void>> Inodes::catch_up(File file) {
   const std::uint64_t heard = file->changes_heard_;
   if (file->changes_known_ >= heard) co_return Result<void>{};
-  const Result<protocol::Attributes> fresh = co_await get_attributes(file->inode);
-  if (!fresh) co_return fresh.error();
+  MENDFS_CO_TRY_VOID(co_await get_attributes(file->inode));
   // What is heard meanwhile is for the next to ask.
   file->changes_known_ = std::max(file->changes_known_, heard);
   co_return Result<void>{};

@@ -17,8 +17,7 @@ void Servers::add(Address address) {
   hello.to_slot = count();
   Server server;
   server.durable.slot = hello.to_slot;
-  server.channel = std::make_unique<protocol::Channel>(
-      loop_, network_, std::move(address), [hello] { return hello; }, protocol::Channel::Connect::OnDemand);
+  server.channel = std::make_unique<protocol::Channel>(loop_, network_, std::move(address), [hello] { return hello; });
   servers_.push_back(std::move(server));
   scope_.spawn(watch(hello.to_slot));
 }

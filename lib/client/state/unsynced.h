@@ -56,8 +56,7 @@ class Unsynced {
     for (UnsyncedPart& part : parts_) part.is_in_doubt = true;
   }
   void add(UnsyncedPart part) {
-    std::sort(part.holders.begin(), part.holders.end(),
-              [](const protocol::HolderPosition& a, const protocol::HolderPosition& b) { return a.slot < b.slot; });
+    std::ranges::sort(part.holders, {}, &protocol::HolderPosition::slot);
     const auto known = find(part);
     if (known == parts_.end()) {
       parts_.push_back(std::move(part));

@@ -45,9 +45,8 @@ Task<Result<Attributes>> AttributeSetter::set(SetAttributesRequest request, Meta
     Task<Result<Attributes>> work = set_on_open_file(file, request, &condition);
     co_return co_await std::move(work);
   }
-  auto answer = co_await meta_.call(request, inode);
-  if (!answer) co_return answer.error();
-  co_return inodes_.view(answer->reply, answer->change.epoch);
+  MENDFS_CO_TRY(const auto answer, co_await meta_.call(request, inode));
+  co_return inodes_.view(answer.reply, answer.change.epoch);
 }
 
 Task<Result<Attributes>> AttributeSetter::set_on_open_file(File file, SetAttributesRequest request,

@@ -87,12 +87,11 @@ Task<Result<void>> Reporter::ensure_mark(File file) {
     protocol::OpenRequest request;
     request.inode = file->inode;
     request.write = true;
-    auto answer = co_await meta_.call(std::move(request), file->inode);
-    if (!answer) co_return answer.error();
-    file->learn(answer->reply.attributes, answer->change.epoch);
+    MENDFS_CO_TRY(const auto answer, co_await meta_.call(std::move(request), file->inode));
+    file->learn(answer.reply.attributes, answer.change.epoch);
     // A session that lapsed meanwhile has taken the mark along.
     file->report_.has_mark = session == meta_.session();
-    file->report_.mark_epoch = std::max(file->report_.mark_epoch, answer->change.epoch);
+    file->report_.mark_epoch = std::max(file->report_.mark_epoch, answer.change.epoch);
   }
   co_return Result<void>{};
 }

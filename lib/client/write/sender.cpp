@@ -135,8 +135,7 @@ Task<Result<protocol::WriteReply>> Sender::send(Delivery* delivery, std::shared_
       case ErrorCode::Stale:
       case ErrorCode::StaleHandle: {
         // Cut, moved or deleted: of a move long ago, a server may know no more than that the bytes are gone.
-        const Result<void> refreshed = co_await inodes_.refresh_uncut(delivery->file);
-        if (!refreshed) co_return refreshed.error();
+        MENDFS_CO_TRY_VOID(co_await inodes_.refresh_uncut(delivery->file));
         if (file.writes().move_count() != delivery->move_count) continue;
         if (!request.file.has_same_layers(file.ref())) co_return other_layers();
         if (answer.code() != ErrorCode::Stale || file.attributes().cuts != request.file.cuts) co_return answer.error();
@@ -172,8 +171,7 @@ Task<void> Sender::await_new_session(File file, Retry* retry) {
 /// The ring of the message has ended, so the file was moved or deleted. Returns why it is not sent any more.
 Task<Error> Sender::find_new_place(const Delivery* delivery) {
   rare_branch<"mount: a write finds that its ring has ended">();
-  const Result<void> refreshed = co_await inodes_.refresh_uncut(delivery->file);
-  if (!refreshed) co_return refreshed.error();
+  MENDFS_CO_TRY_VOID(co_await inodes_.refresh_uncut(delivery->file));
   if (delivery->file->writes().move_count() != delivery->move_count)
     co_return Error{ErrorCode::Stale, "the file was moved"};
   co_return Error{ErrorCode::StaleHandle, "the file is gone"};
@@ -251,8 +249,7 @@ bool Sender::is_blocked(Range range) const {
 bool Sender::are_all_up(Range range) const {
   const HolderList* list = servers_.find(range);
   return list != nullptr && list->holders.size() >= list->write_min &&
-         std::all_of(list->holders.begin(), list->holders.end(),
-                     [this](const Holder& holder) { return servers_.is_up(holder.slot); });
+         std::ranges::all_of(list->holders, [this](const Holder& holder) { return servers_.is_up(holder.slot); });
 }
 
 }  // namespace mendfs::client

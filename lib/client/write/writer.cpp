@@ -166,8 +166,7 @@ void Writer::extend(const File& file, std::uint64_t end) {
 
 bool Writer::is_blocked(const OpenFile& file, std::uint64_t offset, std::uint64_t size) const {
   const std::vector<ShareBytes> shares = split_by_range(offset, size, file.layout());
-  return std::any_of(shares.begin(), shares.end(),
-                     [&](const ShareBytes& share) { return sender_.is_blocked(share.range); });
+  return std::ranges::any_of(shares, [&](const ShareBytes& share) { return sender_.is_blocked(share.range); });
 }
 
 void Writer::send_now(const File& file) {

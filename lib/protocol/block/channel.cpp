@@ -29,18 +29,13 @@ Frame request_frame(MessageType type, std::uint64_t id, const std::string& body,
 
 }  // namespace
 
-Channel::Channel(Loop& loop, Network& network, Address server, HelloMaker make_hello, Connect connect)
+Channel::Channel(Loop& loop, Network& network, Address server, HelloMaker make_hello)
     : loop_(loop),
       network_(network),
       server_(std::move(server)),
       make_hello_(std::move(make_hello)),
-      connect_(connect),
       since_(loop.now()),
       changed_(loop) {
-  if (connect == Connect::Always) {
-    uses_ = 1;
-    want();
-  }
   scope_.spawn(run());
 }
 
@@ -81,7 +76,7 @@ Task<bool> Channel::until_up(Time deadline) {
 
 Task<Channel::Outcome> Channel::exchange(MessageType type, std::string body, std::vector<Buffer> data, Time deadline) {
   const Use use(*this);
-  if (is_down() || (is_connecting() && connect_ == Connect::Always)) {
+  if (is_down()) {
     std::string why = last_error_ ? last_error_->message : to_string(server_) + " is not connected yet";
     co_return Error{ErrorCode::Unavailable, std::move(why)};
   }
@@ -145,8 +140,7 @@ Task<Result<void>> Channel::serve_one_connection() {
     if (!frame) co_return frame.error();
     silent_since_.reset();
     is_unconfirmed_ = false;
-    Result<void> accepted = accept_reply(std::move(*frame));
-    if (!accepted) co_return accepted;
+    MENDFS_CO_TRY_VOID(accept_reply(std::move(*frame)));
   }
 }
 

@@ -4,8 +4,9 @@
 // falls silent; those are the only things it decides. It never repeats a request: only the caller knows whether that
 // is right. Many requests are in flight at once; replies are matched by id.
 //
-// It pings only while it is in use: a call is under way, or a Use lives. One that connects on demand does so when it is
-// first wanted, and some seconds after its last use it closes the connection, or stops trying. Then it costs nothing.
+// It pings only while it is in use: a call is under way, or a Use lives. It connects when it is first wanted, and a
+// call waits for that. Some seconds after its last use it closes the connection, or stops trying. Then it costs
+// nothing.
 //
 //   idle -> connecting -> up <-> down        from up and from down back to idle
 //
@@ -46,11 +47,6 @@ class Channel {
   /// Asked anew for each connection: identities may change between two.
   using HelloMaker = std::function<HelloRequest()>;
 
-  enum class Connect {
-    Always,    // it is in use from the beginning
-    OnDemand,  // a call waits for the first attempt to connect
-  };
-
   /// While it lives the channel is kept connected, and a server that falls silent is noticed.
   class Use {
    public:
@@ -68,7 +64,7 @@ class Channel {
     Channel* channel_;
   };
 
-  Channel(Loop& loop, Network& network, Address server, HelloMaker make_hello, Connect connect = Connect::Always);
+  Channel(Loop& loop, Network& network, Address server, HelloMaker make_hello);
   Channel(const Channel&) = delete;
   Channel& operator=(const Channel&) = delete;
 
@@ -107,8 +103,6 @@ class Channel {
   void move_to(Address server);
   /// What is being asked ends with OutcomeUnknown.
   void abandon_calls();
-  /// Bytes queued here and not yet taken by the kernel.
-  std::size_t unsent_size() const { return stream_ ? stream_->unsent_size() : 0; }
 
  private:
   struct RawAnswer {
@@ -143,7 +137,6 @@ class Channel {
   Network& network_;
   Address server_;
   HelloMaker make_hello_;
-  const Connect connect_;
 
   std::shared_ptr<FrameStream> stream_;
   State state_ = State::Idle;

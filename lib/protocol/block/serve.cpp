@@ -49,11 +49,9 @@ class Connection {
   /// Why the connection ended: Unavailable when the other side left.
   Task<Error> run() {
     for (;;) {
-      Result<Frame> frame = co_await stream_->receive();
-      if (!frame) co_return frame.error();
+      MENDFS_CO_TRY(Frame frame, co_await stream_->receive());
       heard_ = loop_.now();
-      Result<void> accepted = accept(std::move(*frame));
-      if (!accepted) co_return accepted.error();
+      MENDFS_CO_TRY_VOID(accept(std::move(frame)));
     }
   }
 
@@ -208,10 +206,6 @@ class Connection {
 };
 
 }  // namespace
-
-ServedTask<OfferRequest> BlockService::serve(OfferRequest, Buffer, Caller) {
-  co_return Error{ErrorCode::Refused, "this server takes no blocks"};
-}
 
 Task<void> serve_stream(Loop& loop, Logger& log, std::shared_ptr<FrameStream> stream, BlockService& service,
                         CallTable* calls) {

@@ -59,8 +59,7 @@ class BlockService {
   virtual ServedTask<HandshakeRequest> serve(HandshakeRequest request, Buffer data, Caller caller) = 0;
   virtual ServedTask<AskWriteRequest> serve(AskWriteRequest request, Buffer data, Caller caller) = 0;
   virtual ServedTask<WriteAnewRequest> serve(WriteAnewRequest request, Buffer data, Caller caller) = 0;
-  /// Refused, unless the service stores blocks.
-  virtual ServedTask<OfferRequest> serve(OfferRequest request, Buffer data, Caller caller);
+  virtual ServedTask<OfferRequest> serve(OfferRequest request, Buffer data, Caller caller) = 0;
   /// What the caller is told of a request that has ended with `error`.
   virtual Error on_error(const Error& error) { return error; }
 };

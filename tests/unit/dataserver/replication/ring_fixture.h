@@ -155,9 +155,11 @@ class Ring {
       start(slot);
       channels_.push_back(std::make_unique<Channel>(client_->loop(), client_->env().network, address_of(slot),
                                                     [slot] { return hello_to(slot); }));
+      uses_.emplace_back(*channels_.back());
     }
   }
   ~Ring() {
+    uses_.clear();
     channels_.clear();
     for (Slot slot = 0; slot < slot_count_; ++slot)
       if (process(slot).alive()) kill(slot);
@@ -332,6 +334,7 @@ class Ring {
   sim::SimProcess* client_ = nullptr;
   std::vector<std::shared_ptr<DataProgram>> programs_;
   std::vector<std::unique_ptr<Channel>> channels_;
+  std::vector<Channel::Use> uses_;  // keep the channels connected
 };
 
 /// A write that may have to wait. Gives it up at its end.

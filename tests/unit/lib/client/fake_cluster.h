@@ -92,6 +92,9 @@ class FakeDataserver : public ConnectionHandler, public protocol::BlockService {
   protocol::ServedTask<protocol::HandshakeRequest> serve(protocol::HandshakeRequest, Buffer, protocol::Caller) override;
   protocol::ServedTask<protocol::AskWriteRequest> serve(protocol::AskWriteRequest, Buffer, protocol::Caller) override;
   protocol::ServedTask<protocol::WriteAnewRequest> serve(protocol::WriteAnewRequest, Buffer, protocol::Caller) override;
+  protocol::ServedTask<protocol::OfferRequest> serve(protocol::OfferRequest, Buffer, protocol::Caller) override {
+    co_return Error{ErrorCode::Refused, "this server takes no blocks"};
+  }
 
  private:
   Result<void> check(const protocol::FileRef& file);

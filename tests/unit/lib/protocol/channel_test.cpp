@@ -53,6 +53,7 @@ class FakeService final : public BlockService {
   }
   ServedTask<AskWriteRequest> serve(AskWriteRequest, Buffer, Caller) override { return refuse<AskWriteRequest>(); }
   ServedTask<WriteAnewRequest> serve(WriteAnewRequest, Buffer, Caller) override { return refuse<WriteAnewRequest>(); }
+  ServedTask<OfferRequest> serve(OfferRequest, Buffer, Caller) override { return refuse<OfferRequest>(); }
 
   int reads = 0;
 
@@ -81,6 +82,7 @@ class FakeServer final : public ConnectionHandler {
 struct Pair {
   Pair() : server_process(world.process("server")), client(world.process("client")) { start(); }
   ~Pair() {
+    use.reset();
     channel.reset();
     server.reset();
   }
@@ -94,12 +96,17 @@ struct Pair {
     server.reset();
     server_process.kill();
   }
-  void connect(RingNumber ring = 1, Channel::Connect when = Channel::Connect::Always, Role role = Role::Client) {
+  void make_channel(RingNumber ring = 1, Role role = Role::Client) {
     HelloRequest hello;
     hello.role = role;
     hello.ring = ring;
-    channel = std::make_unique<Channel>(
-        client.loop(), client.env().network, kServer, [hello] { return hello; }, when);
+    use.reset();
+    channel = std::make_unique<Channel>(client.loop(), client.env().network, kServer, [hello] { return hello; });
+  }
+  /// Makes a channel that stays in use.
+  void connect(RingNumber ring = 1, Role role = Role::Client) {
+    make_channel(ring, role);
+    use.emplace(*channel);
   }
   Task<Result<Answer<ReadRequest>>> read(BlockIndex block, Duration patience = 10s) {
     ReadRequest request;
@@ -115,6 +122,7 @@ struct Pair {
   sim::SimProcess& client;
   std::shared_ptr<FakeServer> server;
   std::unique_ptr<Channel> channel;
+  std::optional<Channel::Use> use;
 };
 
 }  // namespace
@@ -125,7 +133,7 @@ TEST_CASE("a dataserver takes nothing of a level that it has not heard of, and a
   const WithLevels levels(of_test);
   const Role role = GENERATE(Role::Client, Role::Dataserver);
   Pair pair;
-  pair.connect(1, Channel::Connect::Always, role);
+  pair.connect(1, role);
   REQUIRE(pair.until_up());
 
   of_test.in_use = kNext;  // at which the request is packed
@@ -141,7 +149,7 @@ TEST_CASE("a dataserver takes nothing of a level that it has not heard of, and a
 TEST_CASE("many calls are in flight and answered in any order", "[channel]") {
   Pair pair;
   pair.connect();
-  CHECK(sim::run(pair.world, pair.read(1)).code() == ErrorCode::Unavailable);
+  CHECK(pair.channel->is_connecting());
   REQUIRE(pair.until_up());
   CHECK(pair.channel->peer().term == 4);
   std::vector<std::optional<Result<Answer<ReadRequest>>>> answers(20);
@@ -214,7 +222,7 @@ TEST_CASE("a channel on demand connects for a call, and closes without a ping", 
   Pair pair;
   int frames = 0;
   pair.world.network().set_frame_hook([&frames](auto, auto, auto, const Frame&) { ++frames; });
-  pair.connect(1, Channel::Connect::OnDemand);
+  pair.make_channel();
   for (int round = 0; round < 2; ++round) {
     pair.world.run_for(60s);
     CHECK(frames == 4 * round);  // hello, read, and their answers
@@ -228,7 +236,7 @@ TEST_CASE("a channel on demand connects for a call, and closes without a ping", 
 
 TEST_CASE("a channel on demand finds a silent server down, also after the call has given up", "[channel]") {
   Pair pair;
-  pair.connect(1, Channel::Connect::OnDemand);
+  pair.make_channel();
   REQUIRE(sim::run(pair.world, pair.read(1)).ok());
   SECTION("on an open connection") { pair.world.run_for(3s); }
   SECTION("while it connects") { pair.world.run_for(30s); }
