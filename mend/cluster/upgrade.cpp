@@ -178,8 +178,8 @@ Task<Result<MissingServers>> find_missing_servers(Servers* servers) {
   if (lost.empty()) co_return missing;
   MENDFS_CO_TRY(const std::vector<LossOfFiles> losses, co_await ask_for_loss(servers, &status, lost));
   missing.consequence += "If these dataservers never return:\n" + describe(losses) +
-                         "A replica whose host has rebooted serves no reads until they return, or until you drain them "
-                         "with mend server drain.\n";
+                         "A replica whose host has rebooted serves no reads until the missing dataservers return,\n"
+                         "or until you drain them with mend server drain.\n";
   co_return missing;
 }
 
