@@ -1,6 +1,9 @@
 #include <fmt/core.h>
+#include <linux/capability.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
+#include <array>
 #include <chrono>
 #include <utility>
 #include <variant>
@@ -12,6 +15,7 @@
 #include "env/posix/posix_world.h"
 #include "env/posix/sockets/time_client.h"
 #include "env/posix/system/kernel_clock.h"
+#include "env/posix/system/place.h"
 #include "env/posix/system/posix_threads.h"
 #include "env/posix/system/service_manager.h"
 #include "gateway/options.h"
@@ -29,14 +33,20 @@ constexpr Duration kLookFor = std::chrono::microseconds(50);
 
 constexpr Duration kTimeServerMax = std::chrono::seconds(5);
 
-std::string client_name(const Address& address) {
-  char host[256] = {};
-  if (::gethostname(host, sizeof host - 1) != 0) host[0] = '\0';
-  return fmt::format("{}:{}:gateway on {}", host, ::getpid(), to_string(address));
+/// The gateway faces the internet, so the thread that reads requests gives up CAP_NET_BIND_SERVICE once the ports are
+/// open. Other capabilities stay, because an operator may have granted one to read a certificate.
+void give_up_low_ports() {
+  __user_cap_header_struct header{_LINUX_CAPABILITY_VERSION_3, 0};
+  std::array<__user_cap_data_struct, _LINUX_CAPABILITY_U32S_3> sets{};
+  if (::geteuid() == 0 || ::syscall(SYS_capget, &header, sets.data()) != 0) return;
+  for (__u32* set : {&sets[0].effective, &sets[0].permitted, &sets[0].inheritable})
+    *set &= ~(1U << CAP_NET_BIND_SERVICE);
+  (void)::syscall(SYS_capset, &header, sets.data());
 }
 
 Task<void> start(gateway::Gateway* gateway, PosixLoop* loop, int* exit_code) {
   const Result<void> started = co_await gateway->start();
+  give_up_low_ports();
   if (started) co_return tell_service_manager();
   *exit_code = cli::report("gateway", started.error());
   loop->stop();
@@ -63,7 +73,8 @@ int main(int argc, char** argv) {
   if (!world.ok()) return cli::report("gateway", world.error());
   PosixLoop& loop = (*world)->loop();
   Logger& log = (*world)->log();
-  options.gateway.client.client_name = client_name(options.gateway.address);
+  options.gateway.client.client_name =
+      fmt::format("{}:{}:gateway on {}", host_name(), ::getpid(), to_string(options.gateway.address));
   options.gateway.client.client_kind = answers::ClientKind::Gateway;
   // Their own threads, so that no download waits while a folder is sorted or a password is hashed.
   PosixThreads verifiers(loop, PosixThreads::default_count());
