@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <boost/beast/http/status.hpp>
-#include <charconv>
 
 #include "base/name_size.h"
 #include "base/text.h"
@@ -26,13 +25,6 @@ bool is_unreserved(char c) {
 }
 
 bool is_control(char c) { return static_cast<unsigned char>(c) < ' ' || c == '\x7f'; }
-
-std::optional<std::uint64_t> number_in(std::string_view text) {
-  std::uint64_t value = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return value;
-}
 
 }  // namespace
 
@@ -143,7 +135,7 @@ std::optional<std::string> query_value(std::string_view query, std::string_view 
 
 std::optional<std::uint64_t> query_number(std::string_view query, std::string_view name, std::uint64_t otherwise) {
   const std::optional<std::string> text = query_value(query, name);
-  return text ? number_in(*text) : otherwise;
+  return text ? number_of(*text) : otherwise;
 }
 
 std::string attachment(std::string_view file_name) {
@@ -164,8 +156,8 @@ Wanted wanted_range(const std::optional<std::string>& range, std::uint64_t size)
   const std::string_view text = std::string_view(*range).substr(kUnit.size());
   const std::size_t dash = text.find('-');
   if (dash == std::string_view::npos || text.find(',') != std::string_view::npos) return whole;
-  const std::optional<std::uint64_t> first = number_in(text.substr(0, dash));
-  const std::optional<std::uint64_t> last = number_in(text.substr(dash + 1));
+  const std::optional<std::uint64_t> first = number_of(text.substr(0, dash));
+  const std::optional<std::uint64_t> last = number_of(text.substr(dash + 1));
   const bool has_first = dash > 0;
   const bool has_last = dash + 1 < text.size();
   if (has_first != first.has_value() || has_last != last.has_value() || (!has_first && !has_last)) return whole;

@@ -8,13 +8,13 @@
 
 #include <algorithm>
 #include <array>
-#include <cctype>
 #include <memory>
 #include <utility>
 
 #include "base/text.h"
 #include "env/addresses.h"
 #include "gateway/files/beside_loop.h"
+#include "gateway/s3/wire/text.h"
 #include "gateway/site/replies.h"
 
 namespace mendfs::gateway {
@@ -23,16 +23,11 @@ namespace {
 /// Longer ones are nobody's password, and would only take time.
 constexpr std::size_t kSecretSizeMax = 512;
 
-std::string in_lower_case(std::string text) {
-  std::transform(text.begin(), text.end(), text.begin(), [](unsigned char c) { return std::tolower(c); });
-  return text;
-}
-
 /// Without the port.
 std::string host_in(std::string authority) {
   const std::size_t bracket = authority.find(']');
   const std::size_t colon = authority.find(':', bracket == std::string::npos ? 0 : bracket);
-  return in_lower_case(authority.substr(0, colon));
+  return lower_case(authority.substr(0, colon));
 }
 
 bool is_address(const std::string& host) {
@@ -40,7 +35,7 @@ bool is_address(const std::string& host) {
 }
 
 bool is_among(const std::string& host, const std::vector<std::string>& names) {
-  return std::any_of(names.begin(), names.end(), [&](const std::string& name) { return in_lower_case(name) == host; });
+  return std::any_of(names.begin(), names.end(), [&](const std::string& name) { return lower_case(name) == host; });
 }
 
 bool are_equal(const std::string& one, const std::string& other) {
@@ -51,20 +46,6 @@ std::string slow_hash(const std::string& secret, const std::string& setting) {
   const auto memory = std::make_unique<crypt_data>();
   const char* hash = ::crypt_r(secret.c_str(), setting.c_str(), memory.get());
   return hash == nullptr || hash[0] == '*' ? "" : hash;
-}
-
-std::optional<std::string> decode_base64(const std::string& text) {
-  if (text.size() % 4 != 0 || text.size() > 2 * kSecretSizeMax) return std::nullopt;
-  // OpenSSL takes "=" anywhere, and counts it as a byte.
-  const std::size_t padding = text.size() - std::min(text.find('='), text.size());
-  if (padding > 2 || text.find_first_not_of('=', text.size() - padding) != std::string::npos) return std::nullopt;
-  std::string bytes(text.size() / 4 * 3, '\0');
-  const int size =
-      ::EVP_DecodeBlock(reinterpret_cast<unsigned char*>(bytes.data()),
-                        reinterpret_cast<const unsigned char*>(text.data()), static_cast<int>(text.size()));
-  if (size != static_cast<int>(bytes.size())) return std::nullopt;
-  bytes.resize(bytes.size() - padding);
-  return bytes;
 }
 
 GuardOptions with_all_names(GuardOptions options) {
@@ -96,7 +77,7 @@ std::optional<std::string> foreign_site(const Request& request, const std::vecto
   const std::optional<std::string> origin = request.find("Origin");
   if (!origin) return std::nullopt;
   const std::size_t scheme = origin->find("://");
-  if (scheme != std::string::npos && in_lower_case(origin->substr(scheme + 3)) == in_lower_case(authority))
+  if (scheme != std::string::npos && lower_case(origin->substr(scheme + 3)) == lower_case(authority))
     return std::nullopt;
   return "Pages of other sites may not use this gateway.";
 }
@@ -125,12 +106,12 @@ std::optional<Credentials> credentials_in(const Request& request) {
   const std::string field = request.find("Authorization").value_or("");
   const std::size_t space = field.find(' ');
   if (space == std::string::npos) return std::nullopt;
-  const std::string scheme = in_lower_case(field.substr(0, space));
+  const std::string scheme = lower_case(field.substr(0, space));
   const std::string value = field.substr(
       field.find_first_not_of(' ', space) == std::string::npos ? field.size() : field.find_first_not_of(' ', space));
   if (scheme == "bearer") return Credentials{"", value};
-  if (scheme != "basic") return std::nullopt;
-  const std::optional<std::string> pair = decode_base64(value);
+  if (scheme != "basic" || value.size() > 2 * kSecretSizeMax) return std::nullopt;
+  const std::optional<std::string> pair = s3::from_base64(value);
   if (!pair || pair->find(':') == std::string::npos) return std::nullopt;
   return Credentials{pair->substr(0, pair->find(':')), pair->substr(pair->find(':') + 1)};
 }

@@ -109,6 +109,13 @@ std::string_view without_comment(std::string_view line) {
 
 }  // namespace
 
+std::string lower_case(std::string_view text) {
+  std::string lower(text);
+  for (char& c : lower)
+    if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
+  return lower;
+}
+
 std::string_view trimmed(std::string_view text) {
   // A BOM counts as space, because one can stand in the middle of a file that was joined from two.
   constexpr std::array<std::string_view, 4> kSpaces{" ", "\t", kNoBreakSpace, kBom};

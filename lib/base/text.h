@@ -1,7 +1,10 @@
 // Text that people wrote: files as their editors save them, and names that may hold any bytes. Pure; any thread.
 #pragma once
 
+#include <charconv>
 #include <cstddef>
+#include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -20,6 +23,17 @@ std::vector<TextLine> content_lines(std::string_view file);
 
 /// Returns the text without the spaces and tabs around it.
 std::string_view trimmed(std::string_view text);
+/// Changes only ASCII letters.
+std::string lower_case(std::string_view text);
+
+/// Returns nothing unless the whole text is a number that fits into `Integer`.
+template <class Integer = std::uint64_t>
+std::optional<Integer> number_of(std::string_view text, int base = 10) {
+  Integer value = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value, base);
+  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
+  return value;
+}
 
 /// Returns valid UTF-8: other bytes are written as \xE9, so different names stay different.
 std::string as_utf8(std::string_view bytes);

@@ -6,7 +6,6 @@
 
 #include <algorithm>
 #include <array>
-#include <bit>
 #include <cstring>
 #include <memory>
 
@@ -73,15 +72,6 @@ bool digests_match(ByteView data, std::uint32_t block_size, std::span<const Dige
     if (std::memcmp(found.data(), digests.data() + first, count * sizeof(Digest)) != 0) return false;
   }
   return true;
-}
-
-const Digest& zero_digest(std::uint32_t block_size) {
-  static const std::vector<Digest> kBySize = [] {
-    std::vector<Digest> digests;
-    for (int bits = 0; bits <= 20; ++bits) digests.push_back(padded_sha256({}, 1u << bits));
-    return digests;
-  }();
-  return kBySize[static_cast<std::size_t>(std::countr_zero(block_size))];
 }
 
 std::uint64_t checksum64(ByteView bytes) { return after_xxh3(XXH3_64bits(bytes.data(), bytes.size())); }

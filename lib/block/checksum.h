@@ -21,9 +21,6 @@ void digest_blocks(ByteView data, std::uint32_t block_size, std::span<Digest> di
 /// Whether `digests` are those of `data`, as many as there are blocks and each right.
 bool digests_match(ByteView data, std::uint32_t block_size, std::span<const Digest> digests);
 
-/// The digest of a block of zeros.
-const Digest& zero_digest(std::uint32_t block_size);
-
 /// XXH3, 64 bits: guards headers, log entries, and bytes on their way whose SHA-256 somebody else has checked.
 std::uint64_t checksum64(ByteView bytes);
 /// That of all pieces put together.

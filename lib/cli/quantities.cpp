@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <array>
-#include <cctype>
 #include <charconv>
 #include <cmath>
 #include <cstring>
@@ -42,12 +41,6 @@ Error refusal_of(std::string_view text, std::string_view why) {
   return {ErrorCode::InvalidArgument, fmt::format("'{}' {}", as_one_line(text), why)};
 }
 
-std::string in_lower_case(std::string_view text) {
-  std::string lower(text);
-  for (char& letter : lower) letter = static_cast<char>(std::tolower(static_cast<unsigned char>(letter)));
-  return lower;
-}
-
 /// Removes the first `length` bytes of `rest` and the spaces behind them, and returns those bytes.
 std::string_view take_front(std::string_view& rest, std::size_t length) {
   const std::string_view front = rest.substr(0, length);
@@ -74,7 +67,7 @@ std::string without_separators(std::string_view text) {
 }
 
 std::optional<double> seconds_in_unit(std::string_view name) {
-  const std::string lower = in_lower_case(name);
+  const std::string lower = lower_case(name);
   for (const DurationUnit& unit : kDurationUnits)
     if (!lower.empty() && std::ranges::contains(unit.names, lower)) return unit.seconds;
   return std::nullopt;
@@ -128,7 +121,7 @@ Result<std::uint64_t> parse_count(std::string_view text) {
   std::string_view rest = trimmed(text);
   if (const std::optional<std::uint64_t> count = all_as<std::uint64_t>(without_separators(rest))) return *count;
   std::string digits(take_front(rest, rest.find_first_not_of(kDecimalSigns)));
-  const std::size_t power = rest.size() == 1 ? std::string_view("kmg").find(in_lower_case(rest)) : std::string::npos;
+  const std::size_t power = rest.size() == 1 ? std::string_view("kmg").find(lower_case(rest)) : std::string::npos;
   if (power != std::string::npos && all_as<double>(digits)) {
     // Moving the decimal point is exact, which multiplying a double is not.
     const std::size_t point = std::min(digits.find('.'), digits.size());
@@ -176,7 +169,7 @@ Result<std::uint64_t> parse_duration_in(std::string_view text, std::chrono::seco
 
 Result<std::uint64_t> parse_binary_size(std::string_view text) {
   text = trimmed(text);
-  const std::string lower = in_lower_case(text);
+  const std::string lower = lower_case(text);
   if (lower.ends_with("kb") || lower.ends_with("mb")) text.remove_suffix(1);
   return parse_byte_size(text);
 }

@@ -7,13 +7,12 @@
 //   }
 //
 // Catch only around work that changes nothing which others share. An exception can come between any two lines, and
-// nobody may go on with half a change. Within a request, give such work to or_end_process() or to a Scope: a restart
-// recovers from the log. Loop thread only.
+// nobody may go on with half a change. Within a request, give such work to a Scope, where an exception ends the
+// process: a restart recovers from the log. Loop thread only.
 #pragma once
 
 #include <exception>
 #include <string>
-#include <utility>
 
 #include "base/error.h"
 #include "env/task.h"
@@ -22,16 +21,6 @@ namespace mendfs {
 
 inline Error error_from_exception(const std::exception& exception) {
   return {ErrorCode::Internal, std::string("this request met a bug of mendfs; please report it: ") + exception.what()};
-}
-
-/// Returns the result of `task`. An exception in it ends the process, even if a caller would catch it.
-template <class T>
-Task<T> or_end_process(Task<T> task) {
-  try {
-    co_return co_await std::move(task);
-  } catch (...) {
-    std::terminate();
-  }
 }
 
 }  // namespace mendfs

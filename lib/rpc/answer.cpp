@@ -1,9 +1,9 @@
 #include "rpc/answer.h"
 
 #include <algorithm>
-#include <charconv>
 
 #include "base/assert.h"
+#include "base/text.h"
 
 namespace mendfs::rpc {
 namespace {
@@ -24,11 +24,9 @@ bool read_int_or_decimal(const Value& value, Integer& into) {
   }
   const auto* text = value.get<std::string>();
   if (text == nullptr) return false;
-  Integer number = 0;
-  const auto [end, error] = std::from_chars(text->data(), text->data() + text->size(), number);
-  if (error != std::errc{} || end != text->data() + text->size()) return false;
-  into = number;
-  return true;
+  const std::optional<Integer> number = number_of<Integer>(*text);
+  if (number) into = *number;
+  return number.has_value();
 }
 
 void hide_controls(std::string& text) {

@@ -2,7 +2,7 @@
 
 #include <fmt/core.h>
 
-#include <charconv>
+#include "base/text.h"
 
 namespace mendfs::rpc {
 namespace {
@@ -22,11 +22,9 @@ Result<std::uint64_t> as_integer(const std::vector<Value>& parameters, std::size
     return static_cast<std::uint64_t>(*number);
   }
   const auto* text = parameters[index].get<std::string>();
-  if (text == nullptr) return wrong(index, name, kInteger);
-  std::uint64_t number = 0;
-  const auto [end, error] = std::from_chars(text->data(), text->data() + text->size(), number);
-  if (error != std::errc{} || end != text->data() + text->size()) return wrong(index, name, kInteger);
-  return number;
+  const std::optional<std::uint64_t> number = text != nullptr ? number_of(*text) : std::nullopt;
+  if (!number) return wrong(index, name, kInteger);
+  return *number;
 }
 
 Result<std::string> as_text(const std::vector<Value>& parameters, std::size_t index, const char* name) {

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <bit>
-#include <charconv>
 #include <memory>
 #include <tuple>
 #include <utility>
@@ -57,10 +56,8 @@ Result<std::uint64_t> parse_quota(std::string_view text) {
 }
 
 Result<std::uint64_t> parse_quota_of_files(std::string_view text) {
-  std::uint64_t count = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), count);
-  if (is_no_quota(text) || (error == std::errc{} && end == text.data() + text.size() && count <= INT64_MAX))
-    return count;
+  const std::optional<std::uint64_t> count = number_of(text);
+  if (is_no_quota(text) || (count && *count <= INT64_MAX)) return count.value_or(0);
   return Error{ErrorCode::InvalidArgument, fmt::format("'{}' is no number of files, nor off", as_one_line(text))};
 }
 

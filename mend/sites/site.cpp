@@ -3,14 +3,13 @@
 #include <fmt/core.h>
 #include <unistd.h>
 
-#include <array>
 #include <chrono>
-#include <climits>
 #include <cstdio>
 
 #include "base/byte_size.h"
 #include "base/text.h"
 #include "env/future.h"
+#include "env/posix/system/place.h"
 #include "mend/files/folder_command.h"
 
 namespace mendfs::mend {
@@ -20,11 +19,9 @@ constexpr Duration kProgressEvery = std::chrono::seconds(1);
 constexpr Duration kSiteClosesWithin = std::chrono::seconds(5);
 
 client::Options site_options(const Choice& choice, const std::string& command) {
-  std::array<char, HOST_NAME_MAX + 1> host{};
-  (void)::gethostname(host.data(), host.size() - 1);
   client::Options options;
   options.metaservers = choice.metaservers;
-  options.client_name = fmt::format("mend {} on {} (pid {})", command, host.data(), ::getpid());
+  options.client_name = fmt::format("mend {} on {} (pid {})", command, host_name(), ::getpid());
   options.noatime = true;
   return options;
 }

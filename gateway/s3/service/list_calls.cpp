@@ -1,5 +1,6 @@
 #include <utility>
 
+#include "base/text.h"
 #include "gateway/s3/service/call.h"
 #include "gateway/s3/store/listing.h"
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/text.h"
 #include "gateway/files/send_bytes.h"
 #include "gateway/http/date.h"
 #include "gateway/http/media_type.h"

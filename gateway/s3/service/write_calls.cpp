@@ -1,5 +1,6 @@
 #include <utility>
 
+#include "base/text.h"
 #include "gateway/files/file_source.h"
 #include "gateway/http/text_source.h"
 #include "gateway/s3/service/call.h"

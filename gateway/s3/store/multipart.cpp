@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/text.h"
 #include "gateway/files/file_source.h"
 #include "gateway/files/implied_folders.h"
 #include "gateway/files/overdraft.h"

@@ -8,6 +8,7 @@
 #include <boost/crc.hpp>
 #include <cstdint>
 
+#include "base/text.h"
 #include "gateway/s3/wire/text.h"
 
 namespace mendfs::gateway::s3 {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 
+#include "base/text.h"
 #include "gateway/s3/wire/fault.h"
 #include "gateway/s3/wire/hasher.h"
 #include "gateway/s3/wire/keys.h"

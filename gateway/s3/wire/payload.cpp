@@ -1,5 +1,6 @@
 #include "gateway/s3/wire/payload.h"
 
+#include "base/text.h"
 #include "gateway/s3/wire/fault.h"
 
 namespace mendfs::gateway::s3 {

@@ -12,9 +12,6 @@ namespace mendfs::gateway::s3 {
 
 /// Returns what stands before the first `end`, or all. `text` keeps what comes behind it.
 std::string_view take_until(std::string_view& text, char end);
-std::optional<std::uint64_t> number_of(std::string_view text, int base = 10);
-/// Changes only ASCII letters.
-std::string lower_case(std::string_view text);
 
 std::string to_hex(std::string_view bytes);
 std::optional<std::string> from_hex(std::string_view text);

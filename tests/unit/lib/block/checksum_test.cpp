@@ -108,11 +108,6 @@ TEST_CASE("digests match only if every one is right and none is missing", "[chec
   CHECK(digests_match(data, 512, digests));
 }
 
-TEST_CASE("the digest of zeros is that of zeros", "[checksum]") {
-  for (std::uint32_t size = 512; size <= 1u << 20; size *= 2)
-    CHECK(zero_digest(size) == one_shot(std::string(size, '\0')));
-}
-
 TEST_CASE("the header checksum is XXH3 and sees every flipped bit", "[checksum]") {
   // XXH3_64bits of nothing, from its specification: formats on disk depend on it.
   CHECK(checksum64(ByteView()) == 0x2d06800538d394c2ULL);

@@ -57,7 +57,6 @@ TEST_CASE("an exception that nobody may catch ends the process", "[exceptions]")
   Error caught;
   CHECK_FALSE(ends_process([&] { Scope().spawn(catching(passing_on(nullptr, held), &caught)); }));
   CHECK(ends_process([&] { Scope().spawn(passing_on(nullptr, held)); }));
-  CHECK(ends_process([&] { Scope().spawn(catching(or_end_process(passing_on(nullptr, held)), &caught)); }));
 }
 
 }  // namespace
