@@ -71,9 +71,4 @@ struct Run {
 /// Headers come from outside: Malformed names what is wrong (layout, counts, sizes, step, overflow, kFileSizeMax).
 Result<void> check_run(const RunHeader& header, std::size_t digest_count);
 
-/// Of two stored runs for one block, whether `a` is the newer: by cut number, then by version.
-inline bool is_newer(const RunHeader& a, const RunHeader& b) {
-  return a.cut != b.cut ? a.cut > b.cut : a.version > b.version;
-}
-
 }  // namespace mendfs

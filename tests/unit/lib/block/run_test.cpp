@@ -89,19 +89,6 @@ TEST_CASE("impossible runs are Malformed", "[run]") {
   }
 }
 
-TEST_CASE("the newer of two runs has the higher cut, then the higher version", "[run]") {
-  RunHeader a = good_run();
-  RunHeader b = good_run();
-  CHECK_FALSE(is_newer(a, b));
-  b.version.count = 8;
-  CHECK(is_newer(a, b));
-  CHECK_FALSE(is_newer(b, a));
-  b.version = {.term = 2, .count = 0};
-  CHECK(is_newer(b, a));
-  a.cut = 1;
-  CHECK(is_newer(a, b));
-}
-
 TEST_CASE("a run of blocks knows its members", "[run]") {
   const BlockRun run{.first = 2, .step = 3, .count = 4};
   std::vector<BlockIndex> members;
