@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Usage: bench/installed_hosts.py [--delay US] [--hard-disks] [--only A,B] [--mib N] [--files N] [--rounds N] PROGRAMS...
+"""Usage: bench/installed_hosts.py [OPTION...] PROGRAMS...
 
 Compares builds of mendfs on the cluster that `mend init` and `mend join` set up. Each build gets three hosts with two
 disks each, and a workstation. All four are network namespaces of this machine, so the program needs root. The workloads
@@ -9,6 +9,7 @@ times as fast the first build is.
   PROGRAMS      a folder with the programs of a build, such as build/bin
   --delay US    microseconds that a packet takes on the link of each host, in each direction (default: 0, a veth pair)
   --hard-disks  gives the dataservers the modelled hard disks of bench/disks.py; the metaservers keep this machine's disk
+  --cold        drops all caches of this machine before each cold step, and not only the mount's pages
   --only A,B    the workloads, as for scripts/bench
   --mib N       size of the large file (default: 256)
   --files N     number of small files (default: 500)
@@ -95,7 +96,7 @@ def work(options: argparse.Namespace) -> Rows:
     for workload in options.only.split(","):
         with tempfile.TemporaryDirectory(dir=MOUNT) as folder:
             rows.update(WORKLOADS[workload](Trial(pathlib.Path(folder), pathlib.Path(options.work_with), "/media/bin",
-                                                  options.mib, options.files)))
+                                                  options.mib, options.files, options.cold)))
     return rows
 
 
@@ -118,6 +119,7 @@ def main() -> None:
     parser.add_argument("programs", nargs="+", type=os.path.abspath)
     parser.add_argument("--delay", type=int, default=0)
     parser.add_argument("--hard-disks", action="store_true")
+    parser.add_argument("--cold", action="store_true")
     parser.add_argument("--only", default="large,random,small,sqlite")
     parser.add_argument("--mib", type=int, default=256)
     parser.add_argument("--files", type=int, default=500)

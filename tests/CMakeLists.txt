@@ -1,5 +1,10 @@
 set(MENDFS_TEST_BATCH_SIZE 12 CACHE STRING "How many files of a test program are compiled together at most")
 
+# Line tables take a seventh of the compiler's time. A failing test names its line itself, and the debug preset is for gdb.
+if(NOT MENDFS_FUZZ)
+  add_compile_options($<$<CONFIG:RelWithDebInfo>:-g0>)
+endif()
+
 # Catch2's main is compiled once; its header, the slowest to read, is precompiled there and shared by the unit tests.
 # They run for a moment, so to optimise them would take longer than it saves.
 add_library(mendfs_catch STATIC catch_main.cpp catch_header.cpp)

@@ -51,9 +51,9 @@ Task<bool> FileWorker::fill_clone(Uuid offer, protocol::Attributes source, Mine&
   file.model = FileModel(kBlockSizeDefault);
   // specification/undo.md: "the source and the target must have the same copies, block size and stripe size". A fault
   // can also hold a clone up.
-  const bool blames_restart = cloned.error().message.find("has restarted") != std::string::npos;
+  const bool blames_restore = cloned.error().message.contains("was restored");
   const bool is_held_up =
-      blames_restart ? journal_.is_leader_new(doing_since_) : journal_.troubled_until >= doing_since_;
+      blames_restore ? journal_.may_wait_for_claims(doing_since_) : journal_.troubled_until >= doing_since_;
   const bool may_differ = journal_.may_migrate(source.layout) || journal_.may_migrate(target.made_in);
   const bool is_refused =
       (cloned.code() == ErrorCode::Busy && is_held_up) || (cloned.code() == ErrorCode::InvalidArgument && may_differ);

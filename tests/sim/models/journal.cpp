@@ -122,8 +122,8 @@ bool Journal::excuse_lost_index(ErrorCode code, const Ranges& ranges, Time synce
                 "fsync says EIO after the last holder lost its index and left");
 }
 
-bool Journal::is_leader_new(Time since) const {
-  return new_leader_at >= Time(0) && new_leader_at + kMountsSpeakWithin >= since;
+bool Journal::may_wait_for_claims(Time since) const {
+  return was_restored && new_leader_at >= Time(0) && new_leader_at + kMountsSpeakWithin >= since;
 }
 
 bool Journal::was_holder_full(const Ranges& ranges, Time since) const {

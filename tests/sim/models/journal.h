@@ -149,6 +149,7 @@ struct Journal {
   std::set<Slot> old_copies;
   /// When the present leader began to serve, if it is not the first one.
   Time new_leader_at{-1};
+  bool was_restored = false;
   /// All by which the clock of a metaserver has been off.
   std::set<Duration> meta_skews{Duration(0)};
   /// When a disk last had so little room that a write may be refused, and that the trash gives way. -1: never.
@@ -185,6 +186,7 @@ struct Journal {
   /// All of them have caught up, and synced that. What they did not lose together is safe.
   void forget_resets();
   void restore_metadata() {
+    was_restored = true;
     for (const auto& file : files) file->model.show_strays();
   }
   /// These have lost them together, and so has each block that has all its copies there.
@@ -200,7 +202,8 @@ struct Journal {
   bool was_holder_full(const Ranges& ranges, Time since) const;
   bool was_holder_short(const Ranges& ranges, Time since) const;
   bool was_good_copy_away(const Ranges& ranges, Time since) const;
-  bool is_leader_new(Time since) const;
+  /// Whether the metadata was restored, and the leader may not yet have heard from each mount what it writes.
+  bool may_wait_for_claims(Time since) const;
   /// How far the times in the metadata can have gone back until now.
   Duration clock_set_back() const { return *meta_skews.rbegin() - *meta_skews.begin(); }
 

@@ -493,7 +493,7 @@ void FaultPlan::pause(SimProcess& process) {
   log_.debug("pause {} for {} ms", process.name(), length / 1ms);
   // specification/faults.md: "A leader that has stalled gives each session a full lease again", even that of a dead
   // mount.
-  if (&process == &cluster_.meta() && journal_.is_leader_new(world_.now()))
+  if (&process == &cluster_.meta() && journal_.may_wait_for_claims(world_.now()))
     journal_.new_leader_at = world_.now() + length;
   world_.after(length, [&process] { process.loop().set_paused(false); });
 }

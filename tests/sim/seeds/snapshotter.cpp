@@ -233,11 +233,11 @@ Task<void> Snapshotter::take(client::Filesystem& filesystem) {
   protocol::FolderRequest request = folder_request(folder_op::CreateSnapshot{kept.name}, kept.folder + "/");
   const Time begun = journal_.now();
   const Result<protocol::FolderReply> made = co_await filesystem.ask_folder(std::move(request));
-  // specification/undo.md: "After a restart of the metaserver, snapshots and clones are refused until each mount has
-  // either reported which files it is writing or lost its session."
+  // specification/undo.md: "When a metadata restore takes effect after a restart of the metaserver, snapshots and
+  // clones are refused until each mount has either reported which files it is writing or lost its session."
   const bool is_refused = made.code() == ErrorCode::Busy;
   const bool is_unanswered = made.code() == ErrorCode::OutcomeUnknown || made.code() == ErrorCode::Unavailable;
-  const bool has_reason = is_refused ? journal_.is_leader_new(begun) : is_unanswered;
+  const bool has_reason = is_refused ? journal_.may_wait_for_claims(begun) : is_unanswered;
   if (!made.ok() && (journal_.troubled_until < begun || !has_reason))
     journal_.fail("a snapshot is refused: " + made.error().message);
   if (journal_.excuse(is_refused, "a snapshot is refused")) co_return;
