@@ -47,7 +47,10 @@ Result<FolderReply> ask_at(int folder, const std::string& packed) {
   if (::ioctl(folder, protocol::kFolderIoctl, message.get()) == 0)
     return protocol::unpack_answer(
         std::string_view(message->bytes.data(), message->bytes.size()).substr(0, message->size));
-  if (errno == ENOTTY) return Error{ErrorCode::NotSupported, "the mount is of an older version: mount it anew"};
+  if (errno == ENOTTY)
+    return Error{ErrorCode::NotSupported,
+                 "the mount runs a version of mendfs before 2.0.0, which this program cannot work with: unmount it, "
+                 "upgrade all servers, and mount it again"};
   return error_from_errno(errno, "the mount does not answer");
 }
 

@@ -106,7 +106,6 @@ Task<Outcome> set_or_show_schedule(FolderCommand command, ScheduleOptions option
   protocol::FolderOperation operation = folder_op::ListSnapshots();
   if (options.hourly || options.daily || options.weekly || options.is_off)
     operation = folder_op::ScheduleSnapshots{wanted};
-  if (wanted.hold != 0) operation = folder_op::ScheduleHeldSnapshots{wanted};
   const Result<FolderReply> reply = co_await command.ask(std::move(operation));
   if (!reply.ok()) co_return complain(reply.error());
   std::string line = fmt::format("{}: {}.\n", as_one_line(command.target.path), schedule_text(reply->schedule));

@@ -1,7 +1,6 @@
 #include "metaserver/api/mount_calls.h"
 
 #include <algorithm>
-#include <chrono>
 #include <optional>
 #include <utility>
 
@@ -62,7 +61,6 @@ Task<Result<OpenSessionRequest::Answer>> MountCalls::open(OpenSessionRequest req
   OpenSessionRequest::Answer answer;
   answer.cluster = cluster->cluster;
   MENDFS_CO_TRY(answer.ring, lists_.info());
-  answer.lease_ms = static_cast<std::uint32_t>(std::chrono::milliseconds(timing::kSessionLease).count());
   co_return answer;
 }
 

@@ -4,7 +4,6 @@
 #include <strings.h>
 
 #include <algorithm>
-#include <charconv>
 #include <optional>
 
 #include "base/text.h"
@@ -42,13 +41,6 @@ std::vector<Line> lines_of(std::string_view text) {
   return lines;
 }
 
-std::optional<std::size_t> number_of(std::string_view text) {
-  std::size_t number = 0;
-  const auto [rest, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (error != std::errc{} || rest != text.data() + text.size()) return std::nullopt;
-  return number;
-}
-
 template <class... Arguments>
 Error wrong_line(const Line& line, fmt::format_string<Arguments...> format, Arguments&&... arguments) {
   return {ErrorCode::InvalidArgument,
@@ -69,7 +61,7 @@ Result<std::vector<std::string>> parse_cluster_file(std::string_view text) {
   if (lines.empty() || !lines.front().is_named(kCountName))
     return Error{ErrorCode::InvalidArgument,
                  "the first line has to say how many metaservers there are, as in \"M: 3\""};
-  const std::optional<std::size_t> count = number_of(lines.front().value);
+  const std::optional<std::size_t> count = number_of<std::size_t>(lines.front().value);
   if (!count || *count == 0)
     return wrong_line(lines.front(), "\"{}\" is no number of metaservers", lines.front().value);
   std::vector<std::string> addresses;

@@ -189,12 +189,6 @@ SnapshotAnswers::Answer SnapshotAnswers::handle(Subject& subject, folder_op::Hol
   co_return reply;
 }
 
-SnapshotAnswers::Answer SnapshotAnswers::handle(Subject& subject, folder_op::ScheduleHeldSnapshots set) {
-  MENDFS_CO_TRY_VOID(check_hold_length(set.schedule.hold));
-  const folder_op::ScheduleSnapshots same{set.schedule};
-  co_return co_await handle(subject, same);
-}
-
 SnapshotAnswers::Answer SnapshotAnswers::handle(Subject& subject, folder_op::ScheduleSnapshots set) {
   if (set.schedule.hold != 0) MENDFS_CO_TRY_VOID(check_hold_length(set.schedule.hold));
   MENDFS_CO_TRY(const protocol::Attributes folder, folder_at_path(subject));

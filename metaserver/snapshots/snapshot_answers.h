@@ -26,7 +26,6 @@ class SnapshotAnswers {
   Answer handle(Subject& subject, protocol::folder_op::CreateSnapshot create);
   Answer handle(Subject& subject, protocol::folder_op::DeleteSnapshot remove);
   Answer handle(Subject& subject, protocol::folder_op::ScheduleSnapshots set);
-  Answer handle(Subject& subject, protocol::folder_op::ScheduleHeldSnapshots set);
   Answer handle(Subject& subject, protocol::folder_op::HoldSnapshot hold);
 
  private:

@@ -253,9 +253,13 @@ void check_mirror(KeptBytes& kept) {
 void check_messages(KeptBytes& kept) {
   using namespace protocol;
   kept.check<MessageHeader>("MessageHeader");
-  kept.check_calls<HelloRequest, PingRequest, ReadRequest, AuditRequest, RepairRequest, SyncRequest, MapRequest,
-                   ForwardRequest, FetchRequest, ListRequest, HandshakeRequest, AskWriteRequest, WriteAnewRequest,
-                   OfferRequest, WriteRequest, DirectWriteRequest>();
+  kept.check_calls<HelloRequest, ReadRequest, AuditRequest, RepairRequest, SyncRequest, MapRequest, ForwardRequest,
+                   FetchRequest, ListRequest, HandshakeRequest, AskWriteRequest, WriteAnewRequest, OfferRequest,
+                   WriteRequest, DirectWriteRequest>();
+  // A ping and its reply are only headers, so they have no struct.
+  CHECK(static_cast<int>(MessageType::Ping) == 2);
+  kept.retire("message-2");
+  kept.retire("message-2-reply");
   kept.check<ControlReply>("ControlReply");
   kept.check_calls<SurveyRequest, DeadRequest, CheckRequest, UnmendedRequest, ReserveRequest, HeartbeatRequest,
                    CutsRequest, PassOnRequest, ExtentsRequest, KnownCutsRequest, KnownRingRequest, LeadRequest,

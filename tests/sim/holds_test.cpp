@@ -62,7 +62,8 @@ TEST_CASE_METHOD(Held, "a hold needs a time, and a snapshot that is shown", "[ho
   REQUIRE(take("monday"));
   for (const Duration length : {Duration(0), Duration(-1), Duration(protocol::kHoldMax + 1), Duration::max()})
     CHECK(hold("monday", length).code() == ErrorCode::InvalidArgument);
-  CHECK(attempt(folder_request(folder_op::ScheduleHeldSnapshots{{.daily = 1}})).code() == ErrorCode::InvalidArgument);
+  CHECK(attempt(folder_request(folder_op::ScheduleSnapshots{{.daily = 1, .hold = -1}})).code() ==
+        ErrorCode::InvalidArgument);
   CHECK(hold("tuesday", 1h).code() == ErrorCode::NotFound);
   for (Slot slot = 0; slot < cluster.slot_count(); ++slot)
     world.network().block_both_ways(cluster.meta().id(), cluster.data(slot).id());
@@ -154,7 +155,7 @@ TEST_CASE_METHOD(Held, "to accept a restore frees no held snapshot", "[holds]") 
 
 TEST_CASE_METHOD(Held, "a schedule holds its snapshots, also when it is changed", "[holds]") {
   const Duration length = GENERATE(Duration(30min), Duration(24h));
-  ask_folder(folder_request(folder_op::ScheduleHeldSnapshots{{.hourly = 3, .hold = length.count()}}));
+  ask_folder(folder_request(folder_op::ScheduleSnapshots{{.hourly = 3, .hold = length.count()}}));
   const protocol::SnapshotInfo first = listed().at(0);
   // It is taken in the first minute of an hour, and kept until the third one ends.
   const Duration held_for(first.held_until - first.time);

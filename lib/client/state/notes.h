@@ -42,9 +42,6 @@ struct FileNote {
   std::uint64_t committed_end = 0;
   std::vector<UnsyncedPart> unsynced;
   Unreported unreported;  // only its times: no call returns before a new mode or owner is reported
-  // These two are unused. They keep the layout of the notes that workers before 2.0.0 have left.
-  Change last_change = {};
-  Change last_set = {};
   template <class V>
   void fields(V& v) {
     v("attributes", attributes);
@@ -60,8 +57,6 @@ struct FileNote {
     v("atime", unreported.atime);
     v("are_times_set", unreported.are_times_set);
     v("is_mtime_set", unreported.is_mtime_set);
-    v("last_change", last_change);
-    v("last_set", last_set);
   }
 };
 

@@ -96,13 +96,6 @@ struct HelloRequest {
   }
 };
 
-struct PingRequest {
-  static constexpr MessageType kType = MessageType::Ping;
-  using Reply = Nothing;
-  template <class V>
-  void fields(V&) {}
-};
-
 /// The file a request is about, as the sender knows it. A server that knows newer cuts answers Stale; one that knows
 /// older ones records the sender's first.
 struct FileRef {

@@ -196,8 +196,7 @@ struct FolderReply {
 constexpr std::size_t kFolderReplySizeMax = 16'000;
 
 /// The operations. To add one, write its struct, list it in FolderOperation, and give it a handler in
-/// metaserver/api/folder_methods.h. List new arguments in a fields(), as in any other message. Only the arguments that
-/// level 17 has need none, since folder.cpp gives them fixed places.
+/// metaserver/api/folder_methods.h. List its arguments in a fields(), as in any other message.
 namespace folder_op {
 
 enum class Changes : std::uint8_t {
@@ -229,6 +228,10 @@ struct Measure {
 struct Set {
   static constexpr Traits kTraits{5, Changes::Folders, Needs::Administrator, 17};
   FolderSettings settings;
+  template <class V>
+  void fields(V& v) {
+    v("settings", settings);
+  }
 };
 
 struct ListTrash {
@@ -239,6 +242,10 @@ struct ListTrash {
 struct RestoreTrash {
   static constexpr Traits kTraits{6, Changes::Folders, Needs::RightsOfEach, 17};
   bool all = false;  // also undoes the earlier ones
+  template <class V>
+  void fields(V& v) {
+    v("all", all);
+  }
 };
 
 /// The same into another folder, which exists. Folders on the way to an entry are made there too.
@@ -255,7 +262,7 @@ struct RestoreTrashTo {
 
 /// Answers as such a restore would, with its first entries, and changes nothing. FolderReply::left stays 0.
 struct PlanRestore {
-  static constexpr Traits kTraits{15, Changes::Nothing, Needs::RightsOfEach, 18};
+  static constexpr Traits kTraits{12, Changes::Nothing, Needs::RightsOfEach, 18};
   bool all = false;
   std::optional<std::string> to = {};
   template <class V>
@@ -277,6 +284,11 @@ struct RestoreVersion {
   static constexpr Traits kTraits{8, Changes::Folders, Needs::RightsOfEach, 17};
   std::uint64_t version = 0;  // 1 is the newest
   std::string snapshot = {};  // if one is named, its file is restored, and `version` is ignored
+  template <class V>
+  void fields(V& v) {
+    v("version", version);
+    v("snapshot", snapshot);
+  }
 };
 
 /// Lists the snapshots that contain the folder, and those of the folders below it.
@@ -288,26 +300,33 @@ struct CompareSnapshots {
   static constexpr Traits kTraits{4, Changes::Nothing, Needs::RightToList, 17};
   std::string earlier;
   std::string later = {};  // empty: the present
+  template <class V>
+  void fields(V& v) {
+    v("earlier", earlier);
+    v("later", later);
+  }
 };
 
 struct CreateSnapshot {
   static constexpr Traits kTraits{9, Changes::Snapshots, Needs::Administrator, 17};
   std::string name;
+  template <class V>
+  void fields(V& v) {
+    v("name", name);
+  }
 };
 
 struct DeleteSnapshot {
   static constexpr Traits kTraits{10, Changes::Snapshots, Needs::Administrator, 17};
   std::string name;
+  template <class V>
+  void fields(V& v) {
+    v("name", name);
+  }
 };
 
 struct ScheduleSnapshots {
   static constexpr Traits kTraits{11, Changes::Snapshots, Needs::Administrator, 17};
-  Schedule schedule;
-};
-
-/// The same with Schedule::hold. Below level 18, that field would be left out without a word.
-struct ScheduleHeldSnapshots {
-  static constexpr Traits kTraits{12, Changes::Snapshots, Needs::Administrator, 18};
   Schedule schedule;
   template <class V>
   void fields(V& v) {
@@ -330,12 +349,11 @@ struct HoldSnapshot {
 }  // namespace folder_op
 
 /// The order means nothing.
-using FolderOperation =
-    std::variant<folder_op::Measure, folder_op::Set, folder_op::ListTrash, folder_op::RestoreTrash,
-                 folder_op::EmptyTrash, folder_op::ListVersions, folder_op::RestoreVersion, folder_op::ListSnapshots,
-                 folder_op::CompareSnapshots, folder_op::CreateSnapshot, folder_op::DeleteSnapshot,
-                 folder_op::ScheduleSnapshots, folder_op::ScheduleHeldSnapshots, folder_op::HoldSnapshot,
-                 folder_op::RestoreTrashTo, folder_op::PlanRestore>;
+using FolderOperation = std::variant<folder_op::Measure, folder_op::Set, folder_op::ListTrash, folder_op::RestoreTrash,
+                                     folder_op::EmptyTrash, folder_op::ListVersions, folder_op::RestoreVersion,
+                                     folder_op::ListSnapshots, folder_op::CompareSnapshots, folder_op::CreateSnapshot,
+                                     folder_op::DeleteSnapshot, folder_op::ScheduleSnapshots, folder_op::HoldSnapshot,
+                                     folder_op::RestoreTrashTo, folder_op::PlanRestore>;
 
 struct FolderRequest {
   static constexpr const char* kMethod = "fs.folder";
@@ -354,13 +372,12 @@ struct FolderRequest {
 
   folder_op::Traits traits() const;
   bool only_reads() const { return traits().changes == folder_op::Changes::Nothing; }
-  void fields(Packer& packer) const;
+  void fields(Packer& packer);
   void fields(Unpacker& unpacker);
 };
 
 /// A reply or a refusal travels as a packed MetaReply.
 std::string pack_answer(const Result<FolderReply>& reply);
-/// Fails with NotSupported if the answer comes from a release before kPromisedLevel.
 Result<FolderReply> unpack_answer(std::string_view packed);
 
 }  // namespace mendfs::protocol

@@ -19,6 +19,7 @@ struct FolderIoctl {
 };
 static_assert(sizeof(FolderIoctl) >= kFolderReplySizeMax + 256);
 
-constexpr unsigned kFolderIoctl = _IOWR('m', 0xf5, FolderIoctl);
+/// Releases before 2.0.0 use 0xf5 for requests of another layout, so that number must stay unused.
+constexpr unsigned kFolderIoctl = _IOWR('m', 0xf4, FolderIoctl);
 
 }  // namespace mendfs::protocol

@@ -51,12 +51,10 @@ struct OpenSessionRequest {
   struct Answer {
     ClusterId cluster;
     RingInfo ring;
-    std::uint32_t lease_ms = 0;
     template <class V>
     void fields(V& v) {
       v("cluster", cluster);
       v("ring", ring);
-      v("lease_ms", lease_ms);
     }
   };
   using Reply = Answer;
