@@ -44,24 +44,10 @@ int main(int argc, char** argv) {
   // Most calls change nothing, and must not wait for the device.
   program.world.may_sync_on_loop = false;
   program.known_as = options.known_as;
-  metaserver::MetaServerOptions server_options;
-  server_options.address = options.address;
-  server_options.known_as = options.known_as;
+  metaserver::MetaServerOptions& server_options = options.server;
   server_options.place = place_of(options.directory);
-  server_options.founders = options.founders;
-  server_options.joins = options.joins;
-  // surfstore.updatefile stores data in the metadata, which an installed cluster must not let strangers do.
-  server_options.hides_surfstore = options.hides_surfstore || !options.has_lab;
-  server_options.filesystem = options.filesystem;
   server_options.refer = [&] { return referral_of_host(options.known_as); };
-  server_options.copy_count = options.redundancy.copies.value_or(kCopyCountDefault);
-  server_options.write_min = options.redundancy.write_min;
-  server_options.has_lab = options.has_lab;
   server_options.is_installed = is_set_up_by_mend(options.known_as);
-  server_options.plan = options.plan;
-  server_options.block_size = options.redundancy.block_size.value_or(kBlockSizeDefault);
-  server_options.checkpoint_every = std::chrono::minutes(options.checkpoint_minutes);
-  server_options.checkpoints_kept = options.checkpoints_kept;
   bool is_to_restore = false;
   server_options.on_restore = [&] { is_to_restore = true; };
   // Whoever waits for this start may start the dataservers only afterwards.

@@ -2,13 +2,13 @@
 
 #include <fmt/core.h>
 
-#include <charconv>
-
+#include "base/text.h"
 #include "cli/command_line.h"
 #include "cli/help.h"
 #include "cli/known_metaservers.h"
 #include "cli/lab.h"
 #include "cli/option_values.h"
+#include "cli/redundancy.h"
 #include "env/addresses.h"
 #include "metaserver/group/cluster_file.h"
 
@@ -31,10 +31,8 @@ Result<Address> own_address(const std::string& text, const std::vector<std::stri
                              "number, as in \"M: 3\", and then names them, as in \"metadata0: m0:1111\"",
                              text)};
   if (founders.empty()) return parse_address(text);
-  std::size_t index = 0;
-  const auto [rest, error] = std::from_chars(text.data(), text.data() + text.size(), index);
-  if (error == std::errc{} && rest == text.data() + text.size() && index < founders.size())
-    return parse_address(founders[index]);
+  if (const auto index = number_of<std::size_t>(text); index && *index < founders.size())
+    return parse_address(founders[*index]);
   return Error{
       ErrorCode::InvalidArgument,
       fmt::format("there is no metaserver {} in the configuration file: it names 0 to {}", text, founders.size() - 1)};
@@ -49,6 +47,7 @@ std::string filesystem_of_host(const Address& self) {
 }  // namespace
 
 std::optional<int> parse_options(int argc, const char* const* argv, Options& options) {
+  cli::Redundancy redundancy;
   cli::CommandLine line(
       "metaserver",
       "Serve the metadata of a mendfs filesystem. That is the folders, the names and attributes of files, and the "
@@ -56,7 +55,8 @@ std::optional<int> parse_options(int argc, const char* const* argv, Options& opt
   cli::add_examples(line.app(),
                     {"metaserver --config /etc/mendfs/metaserver.conf", "metaserver --dir /srv/metastore h1:1111"});
   line.accept_config(read_cluster_file);
-  line.app().add_option("--" + std::string(kFoundersName), options.founders)->group("");
+  MetaServerOptions& server = options.server;
+  line.app().add_option("--" + std::string(kFoundersName), server.founders)->group("");
   std::string self;
   line.app()
       .add_option("port", self,
@@ -67,41 +67,48 @@ std::optional<int> parse_options(int argc, const char* const* argv, Options& opt
   std::string listen;
   cli::add_listen(line.app(), listen);
   cli::add_plain(line.app(), options.plain);
-  line.app().add_flag("--no-surfstore", options.hides_surfstore,
+  line.app().add_flag("--no-surfstore", server.hides_surfstore,
                       "Do not serve surfstore.* on the unauthenticated port (--plain)");
-  cli::add_lab(line.app(), "surfstore.crash, and all of surfstore.* on the unauthenticated port", options.has_lab);
+  cli::add_lab(line.app(), "surfstore.crash, and all of surfstore.* on the unauthenticated port", server.has_lab);
   line.app().add_option("--dir", options.directory,
                         "The directory for the metadata, which is created if it is missing (default: ./metastore)");
-  line.app().add_flag("--join", options.joins,
+  line.app().add_flag("--join", server.joins,
                       "If the directory is empty, wait until an existing metaserver group adds this metaserver");
-  cli::add_redundancy(line.app(), options.redundancy);
+  cli::add_redundancy(line.app(), redundancy);
   line.app()
       .add_option_function<unsigned>(
-          "--replace-after", [&](unsigned count) { options.plan.replace_after = std::chrono::seconds(count); },
+          "--replace-after", [&](unsigned count) { server.plan.replace_after = std::chrono::seconds(count); },
           "Rebuild a dataserver's blocks on the others after it has been down for this long, such as 30min. A number "
           "without a unit counts seconds (default: 600)")
       ->type_name("TIME")
       ->transform(cli::duration_in(std::chrono::seconds(1)));
+  unsigned checkpoint_minutes = 60;
   line.app()
-      .add_option("--checkpoint-minutes", options.checkpoint_minutes,
+      .add_option("--checkpoint-minutes", checkpoint_minutes,
                   "Interval between checkpoints of the metadata, such as 6h. A number without a unit counts minutes, "
                   "and 0 turns automatic checkpoints off (default: 60)")
       ->type_name("TIME")
       ->transform(cli::duration_in(std::chrono::minutes(1)));
   line.app()
-      .add_option("--checkpoints-kept", options.checkpoints_kept, "Number of checkpoints to keep (default: 24)")
+      .add_option("--checkpoints-kept", server.checkpoints_kept, "Number of checkpoints to keep (default: 24)")
       ->type_name("N")
       ->check(CLI::Range(1, INT32_MAX));
   if (const std::optional<int> exit_code = line.parse(argc, argv)) return exit_code;
-  cli::apply_lab_default(line.app(), options.has_lab);
-  const Result<Address> known_as = own_address(self, options.founders, line.app().get_config_ptr()->count() > 0);
+  cli::apply_lab_default(line.app(), server.has_lab);
+  const Result<Address> known_as = own_address(self, server.founders, line.app().get_config_ptr()->count() > 0);
   if (!known_as.ok()) return cli::report("metaserver", known_as.error());
-  options.known_as = *known_as;
-  options.filesystem = filesystem_of_host(*known_as);
+  server.known_as = options.known_as = *known_as;
+  server.filesystem = filesystem_of_host(*known_as);
   const Result<Address> address = cli::listening_address(listen, options.known_as);
   if (!address.ok()) return cli::report("metaserver", address.error());
-  options.address = *address;
-  if (options.directory.empty()) options.directory = options.founders.empty() ? "metastore" : "metastore" + self;
+  server.address = *address;
+  // surfstore.updatefile stores data in the metadata, which an installed cluster must not let strangers do.
+  if (!server.has_lab) server.hides_surfstore = true;
+  server.copy_count = redundancy.copies.value_or(kCopyCountDefault);
+  server.write_min = redundancy.write_min;
+  server.block_size = redundancy.block_size.value_or(kBlockSizeDefault);
+  server.checkpoint_every = std::chrono::minutes(checkpoint_minutes);
+  if (options.directory.empty()) options.directory = server.founders.empty() ? "metastore" : "metastore" + self;
   options.log_level = line.log_level();
   options.log_file = line.log_file();
   options.key_file = line.key_file();

@@ -228,10 +228,8 @@ Task<Result<Outcome>> FsMethods::answer(Request request) {
     MENDFS_CO_TRY_VOID(co_await sessions_.take_over(request.call.session, request.before));
     co_return to_outcome(Result<Nothing>(Nothing()));
   } else if constexpr (std::is_same_v<Request, ChangesRequest>) {
-    const ChangesRequest::Answer changes = co_await leading_.feed.wait(std::move(request));
-    Outcome outcome;
-    outcome.body = pack(changes);
-    co_return outcome;
+    const Result<ChangesRequest::Answer> changes = co_await leading_.feed.wait(std::move(request));
+    co_return to_outcome(changes);
   } else if constexpr (std::is_same_v<Request, OpenRequest>) {
     Result<OpenRequest::Answer> found = read(request);
     // A file that counts as written elsewhere cannot be mapped, for as long as the new descriptor is open.

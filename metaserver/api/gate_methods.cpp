@@ -16,18 +16,6 @@ namespace {
 /// The comparison ends after this time, because the caller does not wait much longer.
 constexpr auto kWayBackComparedFor = std::chrono::seconds(3);
 
-answers::SavedCheckpoint describe_saved(const std::string& name, const Result<OnlyInCheckpoint>& only) {
-  if (!only.ok()) return {.name = name, .surplus = {}, .trouble = only.error().message};
-  answers::CheckpointSurplus surplus;
-  surplus.file_count = only->file_count;
-  surplus.bytes = only->bytes;
-  for (const std::string& path : only->files) surplus.files.push_back({path});
-  surplus.snapshot_count = only->snapshot_count;
-  for (const std::string& path : only->snapshots) surplus.snapshots.push_back({path});
-  surplus.is_all = only->is_all;
-  return {.name = name, .surplus = std::move(surplus), .trouble = {}};
-}
-
 }  // namespace
 
 void GateMethods::add_to(rpc::MethodTable& methods) {
@@ -53,9 +41,12 @@ Task<Result<rpc::Value>> GateMethods::held() {
   const std::vector<std::string> names =
       gate_.is_closed() ? saved_checkpoints(leading_.env.disk) : std::vector<std::string>();
   for (const std::string& name : names) {
-    const Result<OnlyInCheckpoint> only =
+    const Result<answers::CheckpointSurplus> only =
         co_await find_only_in_checkpoint(leading_.env, leading_.names, name, deadline);
-    out.saved.push_back(describe_saved(name, only));
+    if (only.ok())
+      out.saved.push_back({.name = name, .surplus = *only, .trouble = {}});
+    else
+      out.saved.push_back({.name = name, .surplus = {}, .trouble = only.error().message});
   }
   co_return rpc::to_value(out);
 }

@@ -15,6 +15,7 @@
 #include "metaserver/placement/own_settings.h"
 #include "metaserver/placement/space_meter.h"
 #include "metaserver/undo/trash_status.h"
+#include "protocol/control/method_adder.h"
 #include "rpc/answer.h"
 #include "rpc/arguments.h"
 
@@ -115,33 +116,27 @@ void tally_loss(const protocol::Attributes& file, const std::set<Slot>& gone, co
 }  // namespace
 
 void HealthMethods::add_to(rpc::MethodTable& methods) {
-  methods.add({.name = "ns.damaged",
-               .signature = "S:,S:s",
-               .help =
-                   "ns.damaged([next]): a page of the files that cannot be read, each with a reason: away (its "
-                   "dataservers), lost or damaged. Go on with 'next' until that is empty. Example: ns.damaged() -> "
-                   "{'files': [{'path': '/a', 'inode': '1099511627777', 'size': 12, 'reason': 'lost'}], 'next': ''}",
-               .handler = [this](Parameters parameters) { return damaged(std::move(parameters)); }});
-  methods.add({.name = "ns.damaged_trash",
-               .signature = "S:,S:s",
-               .help = "ns.damaged_trash([next]): as ns.damaged, of the files in the trash, each with the path that it "
-                       "had. Example: ns.damaged_trash() -> {'files': [], 'next': ''}",
-               .handler = [this](Parameters parameters) { return damaged_trash(std::move(parameters)); }});
-  methods.add({.name = "ns.block_paths",
-               .signature = "A:A",
-               .help =
-                   "ns.block_paths(events): for each of at most 1000 events of events.list, a file that has its "
-                   "blocks, if one is found within 4 s. kept_in: file, snapshot, trash, or past: the file at that path "
-                   "no longer has them. Example: ns.block_paths([{'inode': '1099511627777', 'first': 3, 'blocks': 1}]) "
-                   "-> [{'path': '/docs/.snap/monday/a.txt', 'kept_in': 'snapshot'}]",
-               .handler = [this](Parameters parameters) { return block_paths(std::move(parameters)); }});
-  methods.add({.name = "ns.loss",
-               .signature = "S:A,S:As",
-               .help =
-                   "ns.loss(servers [, next]): what would become of a page of the files without these dataservers. Go "
-                   "on with 'next' until that is empty, and add up. Example: ns.loss([1, 2]) -> {'kinds': "
-                   "[{'copies': 2, 'write_min': 2, 'lost': 7, 'read_only': 2, 'unaffected': 1}], 'next': ''}",
-               .handler = [this](Parameters parameters) { return loss(std::move(parameters)); }});
+  const auto add = protocol::method_adder(methods, this);
+  add("ns.damaged", "S:,S:s",
+      "ns.damaged([next]): a page of the files that cannot be read, each with a reason: away (its "
+      "dataservers), lost or damaged. Go on with 'next' until that is empty. Example: ns.damaged() -> "
+      "{'files': [{'path': '/a', 'inode': '1099511627777', 'size': 12, 'reason': 'lost'}], 'next': ''}",
+      &HealthMethods::damaged);
+  add("ns.damaged_trash", "S:,S:s",
+      "ns.damaged_trash([next]): as ns.damaged, of the files in the trash, each with the path that it "
+      "had. Example: ns.damaged_trash() -> {'files': [], 'next': ''}",
+      &HealthMethods::damaged_trash);
+  add("ns.block_paths", "A:A",
+      "ns.block_paths(events): for each of at most 1000 events of events.list, a file that has its "
+      "blocks, if one is found within 4 s. kept_in: file, snapshot, trash, or past: the file at that path "
+      "no longer has them. Example: ns.block_paths([{'inode': '1099511627777', 'first': 3, 'blocks': 1}]) "
+      "-> [{'path': '/docs/.snap/monday/a.txt', 'kept_in': 'snapshot'}]",
+      &HealthMethods::block_paths);
+  add("ns.loss", "S:A,S:As",
+      "ns.loss(servers [, next]): what would become of a page of the files without these dataservers. Go "
+      "on with 'next' until that is empty, and add up. Example: ns.loss([1, 2]) -> {'kinds': "
+      "[{'copies': 2, 'write_min': 2, 'lost': 7, 'read_only': 2, 'unaffected': 1}], 'next': ''}",
+      &HealthMethods::loss);
 }
 
 Result<void> HealthMethods::gather_space(const RingState& ring, Health& health) const {

@@ -197,20 +197,19 @@ void Heartbeats::record_silence(Slot slot, const Error& error) {
 Result<protocol::HeartbeatRequest> Heartbeats::make_heartbeat(Slot slot) {
   MENDFS_TRY(const SharedRing ring, leading_.map.state());
   MENDFS_ASSERT(ring && slot < ring->slots.size());
-  HeartbeatFacts facts;
-  facts.metaserver = addresses_of_group(leading_.member, leading_.incarnation.self);
-  facts.epoch = leading_.incarnation.epoch;
-  facts.start = leading_.incarnation.start;
-  facts.place = leading_.incarnation.place;
+  protocol::HeartbeatRequest request = leading_.map.watch()->heartbeat(slot, *ring);
+  request.metaserver = addresses_of_group(leading_.member, leading_.incarnation.self);
+  request.epoch = leading_.incarnation.epoch;
+  request.start = leading_.incarnation.start;
+  request.place = leading_.incarnation.place;
   // The first call of this start tells no more than it began with, so the answer shows what others have told.
-  facts.durable_index =
+  request.durable_index =
       leading_.map.watch()->view(slot).last ? leading_.member.applied() : leading_.incarnation.recovered;
-  MENDFS_TRY(facts.inode_high, leading_.names.inode_high());
-  MENDFS_TRY(facts.fences, leading_.names.fences_above(leading_.map.watch()->fence_known(slot)));
+  MENDFS_TRY(request.inode_high, leading_.names.inode_high());
+  MENDFS_TRY(request.fences, leading_.names.fences_above(leading_.map.watch()->fence_known(slot)));
   // An emptied store need not know every session that ever was; those fenced longest ago have given up.
-  if (facts.fences.size() > kFencesPerCall)
-    facts.fences.erase(facts.fences.begin(), facts.fences.end() - kFencesPerCall);
-  protocol::HeartbeatRequest request = leading_.map.watch()->heartbeat(slot, *ring, std::move(facts));
+  if (request.fences.size() > kFencesPerCall)
+    request.fences.erase(request.fences.begin(), request.fences.end() - kFencesPerCall);
   request.reprieve_index = leading_.submitter.last_reprieve();
   // Not last_restore(), which forgets a restore once that is accepted.
   MENDFS_TRY(const AcceptedLoss loss, leading_.names.accepted_loss());

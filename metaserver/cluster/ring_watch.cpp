@@ -74,7 +74,7 @@ void RingWatch::heard(Slot slot, protocol::HeartbeatReply reply, Time now) {
   view.trouble.clear();
   // Writes go on from here, so the next loss needs a declaration of its own, however soon it comes.
   for (const protocol::RangeProgress& progress : reply.ranges)
-    if (progress.complete) std::erase(declared_, progress.range);
+    if (progress.complete) declared_.erase(progress.range);
   view.last = std::move(reply);
 }
 
@@ -114,26 +114,19 @@ bool RingWatch::fence_enforced(std::uint64_t number, Time now) const {
   });
 }
 
-protocol::HeartbeatRequest RingWatch::heartbeat(Slot slot, const RingState& ring, HeartbeatFacts facts) const {
+protocol::HeartbeatRequest RingWatch::heartbeat(Slot slot, const RingState& ring) const {
   const SlotRecord& record = ring.slots[slot];
   protocol::HeartbeatRequest request;
   request.cluster = ring.cluster.cluster;
   request.ring = ring.cluster.ring;
   request.slot = slot;
   request.addresses = ring.cluster.addresses;
-  request.metaserver = std::move(facts.metaserver);
-  request.epoch = facts.epoch;
-  request.start = facts.start;
-  request.place = std::move(facts.place);
-  request.durable_index = facts.durable_index;
-  request.inode_high = facts.inode_high;
   request.confirmed_generation = record.generation;
   request.confirmed_term = record.confirmed_term;
   request.complete_at_birth = record.confirmed_term == 0 && !record.born_generation.is_zero();
   request.term_for = record.granted_to;
   request.term_granted = record.granted_term;
   request.term_confirmed = record.granted_term != 0 && record.confirmed_term == record.granted_term;
-  request.fences = std::move(facts.fences);
   request.known_location = record.location;
   if (const auto& last = slots_[slot].last) {
     request.heard_start = last->start_id;
@@ -153,8 +146,7 @@ protocol::HeartbeatRequest RingWatch::heartbeat(Slot slot, const RingState& ring
     const HolderList* const list = ring.lists->find(lost.range);
     if (list == nullptr || !list->has(slot)) continue;
     request.lost.push_back({.range = lost.range, .inode_high = lost.inode_high, .later_cuts = lost.later_cuts});
-    const bool is_declared_now = std::find(declared_.begin(), declared_.end(), lost.range) != declared_.end();
-    if (is_declared_now) request.lost_now.push_back(lost.range);
+    if (declared_.contains(lost.range)) request.lost_now.push_back(lost.range);
   }
   return request;
 }
@@ -228,7 +220,7 @@ std::vector<Range> RingWatch::newly_lost(const RingState& ring, Time now) {
     }
     const Time since = sourceless_since_.emplace(range, now).first->second;
     if (now < since + timing::kLostRangeWait) continue;
-    if (std::find(declared_.begin(), declared_.end(), range) != declared_.end()) continue;
+    if (declared_.contains(range)) continue;
     // Their blocks would be read as if they were the newest. Only the operator may accept that.
     if (has_returned_holder(slots_, list)) continue;
     // One that has left is called no more, so what it said last proves nothing.
@@ -243,10 +235,6 @@ std::vector<Range> RingWatch::newly_lost(const RingState& ring, Time now) {
   return lost;
 }
 
-void RingWatch::declared_lost(const std::vector<Range>& ranges) {
-  for (const Range range : ranges) {
-    if (std::find(declared_.begin(), declared_.end(), range) == declared_.end()) declared_.push_back(range);
-  }
-}
+void RingWatch::declared_lost(const std::vector<Range>& ranges) { declared_.insert(ranges.begin(), ranges.end()); }
 
 }  // namespace mendfs::metaserver

@@ -36,17 +36,6 @@ struct RingState {
   std::set<Slot> holders() const;
 };
 
-/// What each heartbeat tells besides the ring.
-struct HeartbeatFacts {
-  std::string metaserver;
-  std::uint64_t epoch = 0;
-  Uuid start;
-  std::string place;
-  std::uint64_t durable_index = 0;
-  InodeNumber inode_high = 0;
-  std::vector<protocol::Fence> fences;  // above fence_known() of the slot
-};
-
 /// What is known of one dataserver.
 struct SlotView {
   bool reachable = false;       // the last call was answered
@@ -90,7 +79,8 @@ class RingWatch {
   /// No dataserver takes writes of this or an earlier fence's session any more.
   bool fence_enforced(std::uint64_t number, Time now) const;
 
-  protocol::HeartbeatRequest heartbeat(Slot slot, const RingState& ring, HeartbeatFacts facts) const;
+  /// Fills in what follows from the ring and from the replies. The caller adds the facts about the leader.
+  protocol::HeartbeatRequest heartbeat(Slot slot, const RingState& ring) const;
   /// What must be logged and synced before this slot can go on, one step at a time; nothing: all is well.
   std::optional<Command::Body> next_step(Slot slot, const RingState& ring) const;
 
@@ -115,7 +105,7 @@ class RingWatch {
 
   std::vector<SlotView> slots_;
   std::map<Range, Time> sourceless_since_;
-  std::vector<Range> declared_;
+  std::set<Range> declared_;
 };
 
 }  // namespace mendfs::metaserver

@@ -8,9 +8,8 @@
 namespace mendfs::metaserver {
 namespace {
 
-template <class T>
-bool has(const std::vector<T>& all, const T& one) {
-  return std::find(all.begin(), all.end(), one) != all.end();
+bool have_common_inode(const std::vector<InodeNumber>& some, const std::vector<InodeNumber>& others) {
+  return std::ranges::find_first_of(some, others) != some.end();
 }
 
 }  // namespace
@@ -71,15 +70,13 @@ void Audience::hear(const SessionId& session, const protocol::ChangesRequest& qu
   }
   for (auto next = changes_.begin(); next != changes_.end() && next->first <= question.since;) {
     auto& [index, change] = *next;
-    const auto is_of_change = [&of = change.inodes](InodeNumber inode) { return has(of, inode); };
     const auto place = std::find(change.unheard.begin(), change.unheard.end(), session);
-    if (place != change.unheard.end() &&
-        std::none_of(question.unfinished.begin(), question.unfinished.end(), is_of_change)) {
+    if (place != change.unheard.end() && !have_common_inode(question.unfinished, change.inodes)) {
       change.unheard.erase(place);
       for (const InodeNumber inode : change.inodes) {
         const auto known = asking.known.find(inode);
         // What it was told later it may have cached again.
-        if (known != asking.known.end() && known->second < index && !has(question.kept, inode))
+        if (known != asking.known.end() && known->second < index && !std::ranges::contains(question.kept, inode))
           asking.known.erase(known);
       }
     }
@@ -122,8 +119,7 @@ std::optional<Time> Audience::old_waits_until(const SessionId& origin, const std
     if (other.trusts_until <= now) continue;
     // Not for all that its kernel has to forget: that may have to wait for a change of its own, which waits for this
     // one.
-    const auto is_left = [&left = other.unfinished](InodeNumber inode) { return has(left, inode); };
-    const bool has_some = session != origin && std::any_of(inodes.begin(), inodes.end(), is_left);
+    const bool has_some = session != origin && have_common_inode(inodes, other.unfinished);
     if (other.is_to_hear_of_start || has_some) latest = std::max(latest.value_or(now), other.trusts_until);
   }
   return latest;
@@ -135,8 +131,7 @@ bool Audience::may_answer_from_before_start(const SessionId& asking, const std::
   if (now >= old_trust_ends_ || inodes.empty()) return false;
   return std::any_of(members_.begin(), members_.end(), [&](const auto& entry) {
     const Member& other = entry.second;
-    const auto is_left = [&other](InodeNumber inode) { return has(other.unfinished, inode); };
-    return entry.first != asking && (other.is_to_hear_of_start || std::any_of(inodes.begin(), inodes.end(), is_left));
+    return entry.first != asking && (other.is_to_hear_of_start || have_common_inode(inodes, other.unfinished));
   });
 }
 
@@ -147,8 +142,7 @@ std::optional<Time> Audience::waits_until(const SessionId& asking, const std::ve
   const auto end = changes_.upper_bound(as_of);
   for (auto next = changes_.begin(); next != end; ++next) {
     const auto& [index, change] = *next;
-    const auto is_told = [&of = change.inodes](InodeNumber inode) { return has(of, inode); };
-    if (std::none_of(inodes.begin(), inodes.end(), is_told)) continue;
+    if (!have_common_inode(inodes, change.inodes)) continue;
     for (const SessionId& session : change.unheard) {
       const auto unheard = members_.find(session);
       if (unheard == members_.end() || unheard->second.trusts_until <= now) continue;

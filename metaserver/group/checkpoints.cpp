@@ -285,11 +285,8 @@ Task<void> Checkpoints::start_anew(std::string name, Mutex::Lock turn) {
 
 Task<Result<rpc::Value>> Checkpoints::gone(Parameters parameters) {
   MENDFS_CO_TRY(const std::uint64_t from, rpc::as_integer(parameters, 0, "from"));
-  MENDFS_CO_TRY(const GoneFiles found, read_gone_files(env_.disk, from));
-  answers::GonePage answer;
-  for (const std::string& path : found.paths) answer.files.push_back({path});
-  answer.next = found.next;
-  co_return rpc::to_value(answer);
+  MENDFS_CO_TRY(const answers::GonePage page, read_gone_files(env_.disk, from));
+  co_return rpc::to_value(page);
 }
 
 }  // namespace mendfs::metaserver

@@ -42,8 +42,8 @@ Task<Result<void>> add_gone_files(Disk& disk, std::vector<std::string> paths) {
   co_return co_await file->sync();
 }
 
-Result<GoneFiles> read_gone_files(Disk& disk, std::uint64_t from) {
-  GoneFiles found;
+Result<answers::GonePage> read_gone_files(Disk& disk, std::uint64_t from) {
+  answers::GonePage found;
   const Result<std::unique_ptr<File>> file = disk.open(kName, OpenMode::Existing);
   if (file.code() == ErrorCode::NotFound) return found;
   if (!file.ok()) return file.error();
@@ -52,7 +52,7 @@ Result<GoneFiles> read_gone_files(Disk& disk, std::uint64_t from) {
   lines = lines.substr(0, lines.rfind('\n') + 1);
   found.next = lines.empty() ? 0 : from + lines.size();
   for (std::size_t end = lines.find('\n'); end != std::string_view::npos; end = lines.find('\n')) {
-    found.paths.emplace_back(lines.substr(0, end));
+    found.files.push_back({std::string(lines.substr(0, end))});
     lines.remove_prefix(end + 1);
   }
   return found;

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "answers/checkpoints.h"
 #include "env/disk.h"
 #include "env/task.h"
 
@@ -16,11 +17,7 @@ Result<void> forget_gone_files(Disk& disk);
 /// They survive a power cut when it ends.
 Task<Result<void>> add_gone_files(Disk& disk, std::vector<std::string> paths);
 
-struct GoneFiles {
-  std::vector<std::string> paths;
-  std::uint64_t next = 0;  // where to go on; 0: these are the last
-};
 /// A part of the list, from its beginning if `from` is 0.
-Result<GoneFiles> read_gone_files(Disk& disk, std::uint64_t from);
+Result<answers::GonePage> read_gone_files(Disk& disk, std::uint64_t from);
 
 }  // namespace mendfs::metaserver

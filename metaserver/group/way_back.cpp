@@ -24,6 +24,7 @@ constexpr const char* kWayBackName = "way-back";
 constexpr const char* kAcceptedHereName = "restore-accepted";
 constexpr std::size_t kWayBackSizeMax = 1U << 20;
 constexpr std::size_t kUntoldAtOnce = 512;
+constexpr std::size_t kSurplusNamedMax = 20;
 
 Result<std::unique_ptr<Kv>> open_saved(Env& env, const std::string& name) {
   // Opening a checkpoint that does not exist would create it.
@@ -31,25 +32,25 @@ Result<std::unique_ptr<Kv>> open_saved(Env& env, const std::string& name) {
   return env.kv.open(checkpoint_path(name));
 }
 
-Result<void> count_lacking_snapshots(Namespace& saved, Namespace& present, OnlyInCheckpoint& only) {
+Result<void> count_lacking_snapshots(Namespace& saved, Namespace& present, answers::CheckpointSurplus& only) {
   MENDFS_TRY(const auto snapshots, saved.snapshots(0, SIZE_MAX));
   for (const auto& [id, snapshot] : snapshots) {
     MENDFS_TRY(const std::optional<SnapshotRecord> own, present.snapshot(id));
     if (snapshot.is_deleted() || (own && !own->is_deleted())) continue;
-    if (++only.snapshot_count > OnlyInCheckpoint::kNamedMax) continue;
+    if (++only.snapshot_count > kSurplusNamedMax) continue;
     MENDFS_TRY(const std::string folder, saved.path_of(snapshot.folder));
-    only.snapshots.push_back(fmt::format("{}/{}/{}", folder, protocol::kSnapshotsName, snapshot.name));
+    only.snapshots.push_back({fmt::format("{}/{}/{}", folder, protocol::kSnapshotsName, snapshot.name)});
   }
   return {};
 }
 
-Result<void> count_lacking_file(const TreeWalk::Entry& entry, Namespace& present, OnlyInCheckpoint& only) {
+Result<void> count_lacking_file(const TreeWalk::Entry& entry, Namespace& present, answers::CheckpointSurplus& only) {
   if (!S_ISREG(entry.attributes.mode)) return {};
   const Result<InodeRecord> own = present.record(entry.attributes.inode);
   if (!own.ok() && own.code() != ErrorCode::StaleHandle) return own.error();
   if (own.ok() && (!own->is_orphan() || own->trash_count > 0)) return {};
   only.bytes += std::min(entry.attributes.size, UINT64_MAX - only.bytes);
-  if (++only.file_count <= OnlyInCheckpoint::kNamedMax) only.files.push_back(entry.path);
+  if (++only.file_count <= kSurplusNamedMax) only.files.push_back({entry.path});
   return {};
 }
 
@@ -141,11 +142,12 @@ Task<Result<bool>> has_dropped_hold(Env& env, Namespace& present) {
   co_return false;
 }
 
-Task<Result<OnlyInCheckpoint>> find_only_in_checkpoint(Env& env, Namespace& present, std::string name, Time deadline) {
+Task<Result<answers::CheckpointSurplus>> find_only_in_checkpoint(Env& env, Namespace& present, std::string name,
+                                                                 Time deadline) {
   MENDFS_CO_TRY(const std::unique_ptr<Kv> kv, open_saved(env, name));
   Namespace saved(*kv);
   MENDFS_CO_TRY_VOID(saved.load());
-  OnlyInCheckpoint only;
+  answers::CheckpointSurplus only;
   MENDFS_CO_TRY_VOID(count_lacking_snapshots(saved, present, only));
   TreeWalk walk(saved);
   while (!walk.is_done() && env.loop.now() < deadline) {

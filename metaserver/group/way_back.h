@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "answers/checkpoints.h"
 #include "env/env.h"
 #include "env/task.h"
 #include "metaserver/namespace/namespace.h"
@@ -30,16 +31,9 @@ Task<Result<std::vector<protocol::CutRecord>>> find_untold_in_checkpoint(Env& en
 /// back. One that cannot be read now may have any.
 Task<Result<bool>> has_dropped_hold(Env& env, Namespace& present);
 
-/// What a checkpoint has, and the present metadata has neither under a name nor in its trash.
-struct OnlyInCheckpoint {
-  static constexpr std::size_t kNamedMax = 20;
-  std::uint64_t file_count = 0;
-  std::uint64_t bytes = 0;
-  std::vector<std::string> files;  // the first paths
-  std::uint64_t snapshot_count = 0;
-  std::vector<std::string> snapshots;  // the first paths
-  bool is_all = false;                 // else the time was over, and there may be more
-};
-Task<Result<OnlyInCheckpoint>> find_only_in_checkpoint(Env& env, Namespace& present, std::string name, Time deadline);
+/// Returns what a checkpoint has, and the present metadata has neither under a name nor in its trash. The comparison
+/// ends at the deadline.
+Task<Result<answers::CheckpointSurplus>> find_only_in_checkpoint(Env& env, Namespace& present, std::string name,
+                                                                 Time deadline);
 
 }  // namespace mendfs::metaserver

@@ -45,9 +45,9 @@ namespace mendfs::metaserver {
 /// In the order in which each uses those before it.
 struct LeaderService::Parts {
   Parts(Env& env, Member& member, raft::Term term, const Options& options)
-      : leading(env, member, term, {.self = options.self, .place = options.place}),
+      : leading(env, member, term, {.self = options.self, .place = options.server.place}),
         clock(env.loop, leading.names, leading.submitter, leading.read_only),
-        gate(env, leading.names, leading.submitter, leading.read_only, clock, options.plan.hold_after_restore),
+        gate(env, leading.names, leading.submitter, leading.read_only, clock, options.server.plan.hold_after_restore),
         conversion(leading, gate, options.old_callers, options.save_checkpoint),
         calls(leading),
         stale(leading),
@@ -57,23 +57,23 @@ struct LeaderService::Parts {
         slot_mover(leading, heartbeats),
         cuts(leading, gate, calls),
         space(leading.map),
-        creator(leading, heartbeats, options.redundancy, options.plan),
+        creator(leading, heartbeats, options.redundancy, options.server.plan),
         holders(leading, heartbeats),
         copies_mutex(env.loop),
-        pools(leading, heartbeats, copies_mutex, options.plan),
-        servers(leading, gate, heartbeats, pools, copies_mutex, options.plan),
+        pools(leading, heartbeats, copies_mutex, options.server.plan),
+        servers(leading, gate, heartbeats, pools, copies_mutex, options.server.plan),
         lowerings(leading),
         redundancy(leading, pools, lowerings, copies_mutex),
         leadership(leading, calls, stale, heartbeats),
         restorer(leading, calls, slot_mover, leadership, pools, copies_mutex),
         held(leading, gate, calls),
-        rescue(leading, calls, gate, clock, options.plan.hold_after_restore),
+        rescue(leading, calls, gate, clock, options.server.plan.hold_after_restore),
         delegations(leading),
         locks(leading, delegations),
-        sessions(leading, gate, calls, heartbeats, space, cuts, locks, clock, options.keep_left_open),
+        sessions(leading, gate, calls, heartbeats, space, cuts, locks, clock, options.server.keep_left_open),
         truncates(leading, cuts),
-        trash(leading, gate, clock, options.plan, options.keep_left_open, holders, space),
-        census(leading, gate, calls, options.plan.census),
+        trash(leading, gate, clock, options.server.plan, options.server.keep_left_open, holders, space),
+        census(leading, gate, calls, options.server.plan.census),
         mover(leading, cuts, sessions),
         follower(leading, gate, held, space, sessions, redundancy, lowerings, mover),
         moves(leading, lowerings, follower),
@@ -86,7 +86,7 @@ struct LeaderService::Parts {
         snapshot_answers(leading, snapshots, scheduler, snapshot_space),
         mounts(leading, gate, heartbeats, lists, creator, space, locks, sessions),
         paths(leading),
-        health(leading, gate, options.plan, holders, snapshot_space, rescue, options.is_installed),
+        health(leading, gate, options.server.plan, holders, snapshot_space, rescue, options.server.is_installed),
         fs_methods(leading, held, lists, cuts, locks, sessions, delegations, truncates, redundancy, clones, moves,
                    mounts),
         folder_methods(leading, delegations, snapshot_answers, lowerings),
@@ -296,11 +296,12 @@ Task<Result<void>> LeaderService::begin_epoch() {
     parts_->sessions.start();
     parts_->locks.start();
     parts_->cuts.start();
-    parts_->holders.start(options_.plan);
+    parts_->holders.start(options_.server.plan);
     return {};
   });
   Restorer::Waiting waiting = reporter_of_waits();
-  if (member_.restored_over() > 0) co_return co_await parts_->restorer.restore(options_.place, std::move(waiting));
+  if (member_.restored_over() > 0)
+    co_return co_await parts_->restorer.restore(options_.server.place, std::move(waiting));
   MENDFS_CO_TRY(const RestoreRecord last_restore, parts_->leading.names.last_restore());
   if (last_restore.is_unfinished)
     parts_->leading.read_only.turn_on(

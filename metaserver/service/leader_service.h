@@ -12,10 +12,9 @@
 #include "env/env.h"
 #include "env/future.h"
 #include "metaserver/group/member.h"
-#include "metaserver/placement/plan_options.h"
 #include "metaserver/raft/types.h"
+#include "metaserver/service/meta_server.h"
 #include "metaserver/service/old_callers.h"
-#include "metaserver/sessions/left_open.h"
 #include "rpc/method_table.h"
 #include "rpc/xml.h"
 
@@ -27,17 +26,14 @@ constexpr const char* kSubmitMethod = "meta.submit";
 class LeaderService {
  public:
   struct Options {
-    std::string self;  // where others call this metaserver
-    std::string place;
+    std::string self;                 // where others call this metaserver
+    const MetaServerOptions& server;  // outlives this
     /// Answered by every member; they outlive this.
     const rpc::MethodTable& methods_of_all;
     OldCallers& old_callers;
     std::function<Task<Result<std::string>>()> save_checkpoint;
     std::function<void()> on_serving;
-    Duration keep_left_open = LeftOpen::kKeptFor;  // as in MetaServerOptions
-    Redundancy redundancy = {};                    // of a new filesystem
-    PlanOptions plan = {};
-    bool is_installed = false;  // as in MetaServerOptions
+    Redundancy redundancy = {};  // of a new filesystem
   };
   /// `member` leads in `term`.
   LeaderService(Env& env, Member& member, raft::Term term, Options options);

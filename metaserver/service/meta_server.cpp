@@ -153,17 +153,14 @@ Task<void> MetaServer::Parts::keep_group() {
 Result<void> MetaServer::Parts::begin_to_lead() {
   MENDFS_TRY_VOID(member->renew_names());
   LeaderService::Options service_options{.self = self,
-                                         .place = options.place,
+                                         .server = options,
                                          .methods_of_all = methods_of_all,
                                          .old_callers = old_callers,
                                          .save_checkpoint = [this] { return checkpoints->make_detached(); },
                                          .on_serving = [this] { member->changed().notify_all(); }};
-  service_options.keep_left_open = options.keep_left_open;
   service_options.redundancy = {.block_size = options.block_size,
                                 .copy_count = options.copy_count,
                                 .write_min = options.write_min.value_or(options.copy_count)};
-  service_options.plan = options.plan;
-  service_options.is_installed = options.is_installed;
   service = std::make_unique<LeaderService>(env, *member, member->standing().term, std::move(service_options));
   return {};
 }
@@ -286,9 +283,7 @@ Task<Result<answers::ClusterStatus>> MetaServer::status() {
   Parts& parts = *parts_;
   if (!parts.is_serving()) co_return Error{ErrorCode::Unavailable, parts.not_serving()};
   Result<answers::ClusterStatus> status = parts.service->status();
-  if (!parts.member->is_alone()) {
-    MENDFS_CO_TRY_VOID(co_await parts.member->confirm_leading());
-  }
+  MENDFS_CO_TRY_VOID(co_await parts.member->confirm_leading());
   co_return status;
 }
 

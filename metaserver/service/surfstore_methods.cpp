@@ -8,6 +8,7 @@
 #include "metaserver/service/leader_service.h"
 #include "protocol/common/timing.h"
 #include "protocol/control/control_call.h"
+#include "protocol/control/method_adder.h"
 #include "rpc/arguments.h"
 #include "rpc/client.h"
 
@@ -55,34 +56,27 @@ Value describe_version(const VersionRecord& record) {
 
 }  // namespace
 
-void SurfstoreMethods::add(rpc::MethodTable& methods, const std::string& name, std::string signature, std::string help,
-                           Handler handler) {
-  methods.add({.name = "surfstore." + name,
-               .signature = std::move(signature),
-               .help = std::move(help),
-               .handler = [this, handler](Parameters parameters) { return (this->*handler)(std::move(parameters)); },
-               .rights = Rights::Public});
-}
-
 void SurfstoreMethods::add_to(rpc::MethodTable& methods) {
-  add(methods, "ping", "b:", "True.", &SurfstoreMethods::ping);
+  const auto add = [&](const std::string& name, const char* signature, const char* help, auto handler) {
+    protocol::method_adder(methods, this)("surfstore." + name, signature, help, handler, Rights::Public);
+  };
+  add("ping", "b:", "True.", &SurfstoreMethods::ping);
   for (const char* name : {"isLeader", "isleader"})
-    add(methods, name, "b:", "Whether this server leads.", &SurfstoreMethods::is_leader);
+    add(name, "b:", "Whether this server leads.", &SurfstoreMethods::is_leader);
   for (const char* name : {"isCrashed", "iscrashed"})
-    add(methods, name, "b:", "Whether this server is to seem dead.", &SurfstoreMethods::is_crashed);
-  add(methods, "crash", "b:", "For tests: this server seems dead to the others, and keeps what it has.",
+    add(name, "b:", "Whether this server is to seem dead.", &SurfstoreMethods::is_crashed);
+  add("crash", "b:", "For tests: this server seems dead to the others, and keeps what it has.",
       &SurfstoreMethods::crash);
-  add(methods, "restore", "b:", "Ends what crash() began.", &SurfstoreMethods::restore);
-  add(methods, "updatefile", "b:siA",
+  add("restore", "b:", "Ends what crash() began.", &SurfstoreMethods::restore);
+  add("updatefile", "b:siA",
       "updatefile(name, version, hashes): True once a majority has it; False unless the version is one above the last.",
       &SurfstoreMethods::update_file);
-  add(methods, "getfileinfomap", "S:", "All names: {name: [version, hashes]}.", &SurfstoreMethods::file_map);
-  add(methods, "tester_getversion", "i:s", "The version of a name as this server has it; 0: there is none.",
+  add("getfileinfomap", "S:", "All names: {name: [version, hashes]}.", &SurfstoreMethods::file_map);
+  add("tester_getversion", "i:s", "The version of a name as this server has it; 0: there is none.",
       &SurfstoreMethods::version);
-  add(methods, "putblock", "b:6", "Keeps bytes under their SHA-256.", &SurfstoreMethods::put_block);
-  add(methods, "getblock", "6:s", "The bytes of that SHA-256, in lower-case hex.", &SurfstoreMethods::get_block);
-  add(methods, "hasblocks", "A:A", "Those of the given hashes of which the bytes are here.",
-      &SurfstoreMethods::has_blocks);
+  add("putblock", "b:6", "Keeps bytes under their SHA-256.", &SurfstoreMethods::put_block);
+  add("getblock", "6:s", "The bytes of that SHA-256, in lower-case hex.", &SurfstoreMethods::get_block);
+  add("hasblocks", "A:A", "Those of the given hashes of which the bytes are here.", &SurfstoreMethods::has_blocks);
 }
 
 Task<Result<Value>> SurfstoreMethods::ping(Parameters) { co_return Value(true); }

@@ -27,9 +27,6 @@ class SurfstoreMethods {
 
  private:
   using Parameters = std::vector<rpc::Value>;
-  using Handler = Task<Result<rpc::Value>> (SurfstoreMethods::*)(Parameters);
-  void add(rpc::MethodTable& methods, const std::string& name, std::string signature, std::string help,
-           Handler handler);
 
   Task<Result<rpc::Value>> ping(Parameters parameters);
   Task<Result<rpc::Value>> is_leader(Parameters parameters);

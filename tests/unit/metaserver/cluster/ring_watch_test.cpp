@@ -180,11 +180,9 @@ TEST_CASE("a provisional store becomes the confirmed one when it is complete for
 TEST_CASE("heartbeats tell the slot what it is, and grant from what was heard", "[membership]") {
   RingState ring = steady_ring(3);
   RingWatch watch(3, kStart);
-  HeartbeatFacts facts;
-  facts.epoch = 4;
-  CHECK(watch.heartbeat(1, ring, facts).heard_start.is_zero());
+  CHECK(watch.heartbeat(1, ring).heard_start.is_zero());
   watch.heard(1, reply_of(1, 3, {}), kStart);
-  protocol::HeartbeatRequest request = watch.heartbeat(1, ring, facts);
+  protocol::HeartbeatRequest request = watch.heartbeat(1, ring);
   CHECK(request.heard_start == start_of(1));
   CHECK(request.heard_clock == 77);
   CHECK(request.slot == 1);
@@ -194,12 +192,12 @@ TEST_CASE("heartbeats tell the slot what it is, and grant from what was heard", 
   CHECK(request.term_confirmed);
   CHECK_FALSE(request.complete_at_birth);
   ring.slots[1].granted_term = 6;
-  CHECK_FALSE(watch.heartbeat(1, ring, facts).term_confirmed);
+  CHECK_FALSE(watch.heartbeat(1, ring).term_confirmed);
   ring.slots[1].confirmed_term = 0;
-  request = watch.heartbeat(1, ring, facts);
+  request = watch.heartbeat(1, ring);
   CHECK(request.complete_at_birth);
   ring.slots[1].granted_term = 0;
-  CHECK_FALSE(watch.heartbeat(1, ring, facts).term_confirmed);
+  CHECK_FALSE(watch.heartbeat(1, ring).term_confirmed);
 }
 
 TEST_CASE("a fence is enforced by those that said so, and by those whose grant is over", "[membership]") {
@@ -287,17 +285,17 @@ TEST_CASE("a declared range is told to its holders only, and whether one has bee
   RingState ring = steady_ring(4);
   ring.cluster.lost.push_back({.range = Range{1}, .inode_high = 1000});
   RingWatch watch = watch_of(4, {{1, new_store(false)}, {2, new_store(false)}});
-  CHECK(watch.heartbeat(1, ring, {}).lost.size() == 1);
-  CHECK(watch.heartbeat(1, ring, {}).lost_now.empty());  // an old declaration says nothing about today
+  CHECK(watch.heartbeat(1, ring).lost.size() == 1);
+  CHECK(watch.heartbeat(1, ring).lost_now.empty());  // an old declaration says nothing about today
   watch.declared_lost({Range{1}});
   for (Slot slot = 0; slot < 4; ++slot) {
-    CHECK(watch.heartbeat(slot, ring, {}).lost.size() == ((slot == 1 || slot == 2) ? 1U : 0U));
-    CHECK(watch.heartbeat(slot, ring, {}).lost_now.size() == ((slot == 1 || slot == 2) ? 1U : 0U));
+    CHECK(watch.heartbeat(slot, ring).lost.size() == ((slot == 1 || slot == 2) ? 1U : 0U));
+    CHECK(watch.heartbeat(slot, ring).lost_now.size() == ((slot == 1 || slot == 2) ? 1U : 0U));
   }
-  CHECK(watch.heartbeat(1, ring, {}).lost[0].inode_high == 1000);
+  CHECK(watch.heartbeat(1, ring).lost[0].inode_high == 1000);
   watch.heard(1, reply_of(1, 4, new_store(true)), kStart);
-  CHECK(watch.heartbeat(2, ring, {}).lost_now.empty());
-  CHECK(watch.heartbeat(2, ring, {}).lost.size() == 1);
+  CHECK(watch.heartbeat(2, ring).lost_now.empty());
+  CHECK(watch.heartbeat(2, ring).lost.size() == 1);
 }
 
 TEST_CASE("where a dataserver stands is logged when it says something new", "[membership]") {
@@ -309,7 +307,7 @@ TEST_CASE("where a dataserver stands is logged when it says something new", "[me
   const Command::Body step = watch.next_step(0, ring).value_or(Command::Body());
   REQUIRE(std::holds_alternative<SetLocation>(step));
   ring.slots[0].location = std::get<SetLocation>(step).location;
-  CHECK(watch.heartbeat(0, ring, {}).known_location == reply.location);
+  CHECK(watch.heartbeat(0, ring).known_location == reply.location);
   CHECK_FALSE(watch.next_step(0, ring));
 }
 
@@ -324,7 +322,7 @@ TEST_CASE("the end of a ring is told like any list, and its ranges may be freed"
   reply.lists_synced = 8;
   reply.left = {Range{256}, Range{512}};
   watch.heard(0, reply, kStart);
-  const protocol::HeartbeatRequest request = watch.heartbeat(0, ring, {});
+  const protocol::HeartbeatRequest request = watch.heartbeat(0, ring);
   CHECK(request.lists == lists.above(8));
   CHECK(request.lists.size() == 1);
   CHECK(request.forget == std::vector{Range{256}});

@@ -121,7 +121,9 @@ TEST_CASE("names in the list of gone files cannot command a terminal", "[checkpo
   sim::SimWorld world;
   Disk& disk = world.process("meta").disk();
   REQUIRE(sim::run(world, add_gone_files(disk, {"/a\x1b[2J\r\n\xc2\x9b\x7f caf\xc3\xa9 \xc3\x9f"})).ok());
-  CHECK(read_gone_files(disk, 0).value().paths == std::vector<std::string>{"/a?[2J???? caf\xc3\xa9 \xc3\x9f"});
+  const answers::GonePage page = read_gone_files(disk, 0).value();
+  REQUIRE(page.files.size() == 1);
+  CHECK(page.files.front().path == "/a?[2J???? caf\xc3\xa9 \xc3\x9f");
 }
 
 TEST_CASE("checkpoints of one second have names of their own", "[checkpoints]") {
