@@ -30,28 +30,15 @@ LocatedFile file_at(const answers::FileLocation& location) {
   return file;
 }
 
-/// Holes, copies that are damaged already, and those of a server that holds them no more are nothing to damage.
-/// Blocks that are in `seen` are hidden by a higher layer; the others are added.
-Result<std::vector<StoredBlock>> parse_stored(const rpc::Value& value, std::set<BlockIndex>& seen) {
-  MENDFS_TRY(const auto listed, rpc::from_value<std::vector<answers::Block>>(value));
-  std::vector<StoredBlock> stored;
-  for (const answers::Block& entry : listed) {
-    if (entry.state == "absent" || !seen.insert(entry.block).second) continue;
-    if (entry.state == "data" && entry.copy) stored.push_back({entry.block, *entry.copy});
-  }
-  return stored;
-}
-
 }  // namespace
 
-Task<Result<rpc::Value>> Injector::call(Address server, std::string method, std::vector<rpc::Value> parameters) {
+Task<Result<rpc::Value>> Injector::call(std::string method, std::vector<rpc::Value> parameters) {
   const Time deadline = loop_.now() + timing::kMetaCallTimeout;
-  co_return co_await rpc::call(network_, std::move(server), std::move(method), std::move(parameters), deadline);
+  co_return co_await rpc::call(network_, dataserver_, std::move(method), std::move(parameters), deadline);
 }
 
 Task<Result<void>> Injector::introduce() {
-  std::vector<rpc::Value> nothing;
-  const auto answer = co_await call(dataserver_, "node.identity", std::move(nothing));
+  const auto answer = co_await call("node.identity", {});
   MENDFS_CO_TRY(const auto identity, rpc::from_answer<answers::DataserverIdentity>(answer));
   if (!identity.membership) {
     co_return Error{ErrorCode::NotFound,
@@ -75,22 +62,25 @@ Task<Result<LocatedFile>> Injector::locate(std::string path) {
   co_return file_at(location);
 }
 
-/// Of all layers, those that a read of the file gets.
+/// Of all layers, those that a read of the file gets. Holes, copies that are damaged already, and those of a server
+/// that holds them no more are nothing to damage.
 Task<Result<std::vector<StoredBlock>>> Injector::list(const LocatedFile* file, Window window) {
   std::vector<Layer> layers{{file->data_number, {}, kEndless}};
   layers.insert(layers.end(), file->below.begin(), file->below.end());
   std::vector<StoredBlock> shown;
-  std::set<BlockIndex> seen;
+  std::set<BlockIndex> seen;  // These are hidden by a higher layer.
   std::uint64_t limit = kEndless;
   for (const Layer& layer : layers) {
     limit = std::min(limit, layer.limit);
     std::vector<rpc::Value> parameters{std::to_string(layer.number), std::to_string(window.first),
                                        static_cast<std::int64_t>(window.count)};
-    auto answer = co_await call(dataserver_, "block.list", std::move(parameters));
-    if (!answer.ok()) co_return answer.error();
-    MENDFS_CO_TRY(const std::vector<StoredBlock> stored, parse_stored(*answer, seen));
-    for (const StoredBlock& block : stored)
-      if (block.block * file->layout.block_size < limit) shown.push_back({block.block, block.copy, layer.number});
+    auto answer = co_await call("block.list", std::move(parameters));
+    MENDFS_CO_TRY(const auto listed, rpc::from_answer<std::vector<answers::Block>>(answer));
+    for (const answers::Block& entry : listed) {
+      if (entry.state == "absent" || !seen.insert(entry.block).second) continue;
+      if (entry.state == "data" && entry.copy && entry.block * file->layout.block_size < limit)
+        shown.push_back({entry.block, *entry.copy, layer.number});
+    }
   }
   co_return shown;
 }
@@ -106,7 +96,7 @@ Task<Result<Damaged>> Injector::damage(LocatedFile file, Wish wish, std::string 
 
   std::vector<rpc::Value> parameters{std::to_string(chosen->data_number), std::to_string(chosen->block), mode,
                                      std::to_string(seed)};
-  auto answer = co_await call(dataserver_, "block.corrupt", std::move(parameters));
+  auto answer = co_await call("block.corrupt", std::move(parameters));
   MENDFS_CO_TRY(const auto done, rpc::from_answer<answers::CorruptedBlock>(answer));
   Damaged damaged;
   damaged.mode = std::move(mode);

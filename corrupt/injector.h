@@ -29,7 +29,7 @@ class Injector {
   Task<Result<Damaged>> damage(LocatedFile file, Wish wish, std::string mode, std::uint64_t seed);
 
  private:
-  Task<Result<rpc::Value>> call(Address server, std::string method, std::vector<rpc::Value> parameters);
+  Task<Result<rpc::Value>> call(std::string method, std::vector<rpc::Value> parameters);
   Task<Result<std::vector<StoredBlock>>> list(const LocatedFile* file, Window window);
 
   Network& network_;

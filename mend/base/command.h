@@ -5,13 +5,14 @@
 //     auto options = std::make_shared<MoveOptions>();
 //     CLI::App& app = add_command(group, "move", "Tells ...", choice);
 //     app.add_option("slot", options->slot, "...")->required();
-//     app.callback([options, &choice] { choice.run = [options](Servers& servers) { return move(&servers, *options); };
-//     });
+//     run_on_choice(app, choice, options, move_server);
 //   }
 #pragma once
 
 #include <functional>
+#include <memory>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "cli/command_line.h"
@@ -66,5 +67,25 @@ CLI::Option* add_path(CLI::App& app, const std::string& name, std::string& targe
                       Choice& choice);
 /// A subcommand that talks to a metaserver, with the options that say to which.
 CLI::App& add_command(CLI::App& group, const std::string& name, const std::string& description, Choice& choice);
+
+/// Has `run` called with the options if the command line chooses `app`.
+template <class Options>
+void run_on_choice(CLI::App& app, Choice& choice, const std::shared_ptr<Options>& options,
+                   Task<Outcome> (*run)(Servers*, Options)) {
+  app.callback(
+      [options, run, &choice] { choice.run = [options, run](Servers& servers) { return run(&servers, *options); }; });
+}
+
+/// Adds an option whose value `parse` reads or refuses. `target` outlives the app.
+template <class Into, class T>
+CLI::Option* add_parsed(CLI::App& app, const std::string& name, Into& target, Result<T> (*parse)(std::string_view),
+                        const std::string& description) {
+  const auto check = [parse](const std::string& text) {
+    const Result<T> parsed = parse(text);
+    return parsed.ok() ? std::string() : parsed.error().message;
+  };
+  const auto take = [&target, parse](const std::string& text) { target = *parse(text); };
+  return app.add_option_function<std::string>(name, take, description)->check(CLI::Validator(check, ""));
+}
 
 }  // namespace mendfs::mend

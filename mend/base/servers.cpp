@@ -145,8 +145,7 @@ Task<Result<rpc::Value>> Servers::call(Address server, std::string method, std::
   co_return answer;
 }
 
-Task<Result<rpc::Value>> Servers::call_metaserver(std::string method, std::vector<rpc::Value> parameters,
-                                                  Duration timeout) {
+Task<Result<rpc::Value>> Servers::change(std::string method, std::vector<rpc::Value> parameters, Duration timeout) {
   const protocol::Search search = co_await metaservers_.find_leader(loop_.now() + kAskTimeout);
   if (search == protocol::Search::Found && metaservers_.level() < kPromisedLevel)
     co_return earlier_release(metaserver());
@@ -204,11 +203,7 @@ Task<void> Servers::learn_level() {
 }
 
 Task<Result<rpc::Value>> Servers::ask(std::string method, std::vector<rpc::Value> parameters) {
-  return call_metaserver(std::move(method), std::move(parameters), kAskTimeout);
-}
-
-Task<Result<rpc::Value>> Servers::change(std::string method, std::vector<rpc::Value> parameters, Duration timeout) {
-  return call_metaserver(std::move(method), std::move(parameters), timeout);
+  return change(std::move(method), std::move(parameters), kAskTimeout);
 }
 
 Task<Result<rpc::Value>> Servers::ask_server(Address server, std::string method, std::vector<rpc::Value> parameters) {

@@ -10,6 +10,7 @@
 #include "env/task.h"
 #include "mend/base/find.h"
 #include "protocol/control/check_blocks.h"
+#include "protocol/control/control_call.h"
 #include "protocol/control/known_cuts.h"
 #include "protocol/meta/metaservers.h"
 #include "rpc/value.h"
@@ -41,6 +42,16 @@ class Servers {
   Task<Result<rpc::Value>> glance_at(Address server, std::string method);
   /// The same for what a server tells beside XML-RPC.
   Task<Result<std::string>> glance_at_target(Address server, std::string target);
+  /// Asks any server with a packed request that has no level mark. With the mark of pack_control_request(), the call
+  /// would convert the directory of an earlier release.
+  template <class Request>
+  Task<Result<typename Request::Reply>> ask_unmarked(Address server, Request request) {
+    std::vector<rpc::Value> parameters{rpc::Bytes{pack(request)}};
+    const Result<rpc::Value> answer = co_await ask_server(std::move(server), Request::kMethod, std::move(parameters));
+    if (!answer.ok()) co_return answer.error();
+    const rpc::Bytes* packed = answer->get<rpc::Bytes>();
+    co_return protocol::unpack_control_reply<Request>(packed != nullptr ? packed->bytes : std::string());
+  }
   /// Asks a dataserver how its copies are. A reply has a part for each, and tells something of the first.
   Task<Result<protocol::CheckReply>> check(std::string address, protocol::CheckRequest request);
   /// Asks a dataserver what it has recorded of truncates and deletions.
@@ -49,7 +60,6 @@ class Servers {
  private:
   Task<Result<rpc::Value>> call(Address server, std::string method, std::vector<rpc::Value> parameters,
                                 Duration timeout);
-  Task<Result<rpc::Value>> call_metaserver(std::string method, std::vector<rpc::Value> parameters, Duration timeout);
 
   Loop& loop_;
   Network& network_;

@@ -14,7 +14,6 @@
 #include "env/future.h"
 #include "mend/base/answer.h"
 #include "mend/files/folder_text.h"
-#include "protocol/control/control_call.h"
 #include "protocol/control/rescue.h"
 #include "rpc/answer.h"
 
@@ -49,18 +48,6 @@ Task<Result<std::vector<Address>>> find_all_dataservers(Servers* servers, std::v
   co_return all;
 }
 
-Task<Result<protocol::RescueCopies>> ask_for_backups(Servers* servers, Address dataserver) {
-  std::vector<rpc::Value> parameters;
-  // With the level mark of pack_control_request(), this call would convert the directory of an earlier release.
-  parameters.emplace_back(rpc::Bytes{pack(protocol::ListRescueRequest())});
-  MENDFS_CO_TRY(
-      const rpc::Value answer,
-      co_await servers->ask_server(std::move(dataserver), protocol::ListRescueRequest::kMethod, std::move(parameters)));
-  const auto* packed = answer.get<rpc::Bytes>();
-  co_return protocol::unpack_control_reply<protocol::ListRescueRequest>(packed != nullptr ? packed->bytes
-                                                                                          : std::string());
-}
-
 /// The newest backup comes first.
 std::string describe_backups(std::vector<StoredBackup> backups) {
   std::ranges::stable_sort(backups, std::greater(), [](const StoredBackup& one) { return one.copy.end.rank(); });
@@ -77,7 +64,8 @@ Task<Outcome> list_metadata_backups(Servers* servers, std::vector<Address> named
   const Result<std::vector<Address>> dataservers = co_await find_all_dataservers(servers, std::move(named));
   if (!dataservers.ok()) co_return complain(dataservers.error());
   std::vector<Task<Result<protocol::RescueCopies>>> questions;
-  for (const Address& dataserver : *dataservers) questions.push_back(ask_for_backups(servers, dataserver));
+  for (const Address& dataserver : *dataservers)
+    questions.push_back(servers->ask_unmarked(dataserver, protocol::ListRescueRequest()));
   const std::vector<Result<protocol::RescueCopies>> lists = co_await all_of(servers->loop(), std::move(questions));
   std::vector<StoredBackup> backups;
   std::vector<Address> silent;

@@ -85,8 +85,7 @@ void add_census(CLI::App& group, Choice& choice) {
   app.add_flag("--force", options->is_forced, "Run even during the undo window of a metadata restore")
       ->excludes(status);
   app.add_flag("--json", options->as_json, "Print JSON");
-  app.callback(
-      [options, &choice] { choice.run = [options](Servers& servers) { return take_census(&servers, *options); }; });
+  run_on_choice(app, choice, options, take_census);
 }
 
 }  // namespace mendfs::mend

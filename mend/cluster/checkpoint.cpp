@@ -20,17 +20,9 @@ namespace mendfs::mend {
 namespace {
 
 Task<Outcome> create(Servers* servers) {
-  const auto made = co_await servers->change("checkpoint.create", {});
-  if (!made.ok()) co_return complain(made.error());
-  const std::string* name = made->get<std::string>();
-  co_return Outcome{kExitDone, fmt::format("{}\n", name == nullptr ? "" : *name), ""};
-}
-
-std::vector<std::string> texts_of(const rpc::Array* values) {
-  std::vector<std::string> texts;
-  for (std::size_t i = 0; values != nullptr && i < values->size(); ++i)
-    if (const std::string* text = (*values)[i].get<std::string>()) texts.push_back(*text);
-  return texts;
+  const auto name = rpc::from_answer<std::string>(co_await servers->change("checkpoint.create", {}));
+  if (!name.ok()) co_return complain(name.error());
+  co_return Outcome{kExitDone, *name + "\n", ""};
 }
 
 /// A line for each checkpoint of that member.
@@ -38,7 +30,7 @@ Task<Result<std::vector<std::string>>> list_at(Servers* servers, std::string mem
   MENDFS_CO_TRY(const Address address, parse_address(member));
   MENDFS_CO_TRY(const rpc::Value names, co_await servers->ask_server(address, "checkpoint.list"));
   MENDFS_CO_TRY(const rpc::Value daily, co_await servers->ask_server(address, "checkpoint.daily"));
-  std::vector<std::string> lines = texts_of(names.get<rpc::Array>());
+  MENDFS_CO_TRY(std::vector<std::string> lines, rpc::from_value<std::vector<std::string>>(names));
   for (std::string& line : lines) line += fmt::format("  on {}{}", member, daily == rpc::Value(line) ? ", daily" : "");
   co_return lines;
 }
@@ -50,9 +42,9 @@ Task<Outcome> list(Servers* servers) {
   Outcome outcome;
   std::vector<std::string> lines;
   if (members.size() <= 1) {
-    const auto names = co_await servers->ask("checkpoint.list");
+    const auto names = rpc::from_answer<std::vector<std::string>>(co_await servers->ask("checkpoint.list"));
     if (!names.ok()) co_return complain(names.error());
-    lines = texts_of(names->get<rpc::Array>());
+    lines = *names;
   }
   for (std::size_t i = 0; members.size() > 1 && i < members.size(); ++i) {
     const Result<std::vector<std::string>> found = co_await list_at(servers, members[i]);
@@ -176,9 +168,7 @@ void add_checkpoint(CLI::App& app, Choice& choice) {
                   "restores nothing")
       ->type_name("NAME")
       ->needs(from);
-  back.callback([options, &choice] {
-    choice.run = [options](Servers& servers) { return restore_as_asked(&servers, *options); };
-  });
+  run_on_choice(back, choice, options, restore_as_asked);
   add_checkpoint_accept(group, choice);
   add_checkpoint_file(group, choice);
 }

@@ -95,8 +95,7 @@ void add_checkpoint_accept(CLI::App& group, Choice& choice) {
                               choice);
   app.add_flag("--dry-run", options->is_dry, "Only show what could no longer be recovered");
   app.add_flag("--yes", options->is_sure, "Do not ask for confirmation");
-  app.callback(
-      [options, &choice] { choice.run = [options](Servers& servers) { return accept_restore(&servers, *options); }; });
+  run_on_choice(app, choice, options, accept_restore);
 }
 
 }  // namespace mendfs::mend

@@ -109,8 +109,7 @@ void add_checkpoint_file(CLI::App& group, Choice& choice) {
       ->required()
       ->type_name("FILE");
   write.add_flag("--json", options->as_json, "Print JSON");
-  write.callback(
-      [options, &choice] { choice.run = [options](Servers& servers) { return export_metadata(&servers, *options); }; });
+  run_on_choice(write, choice, options, export_metadata);
   CLI::App& test = add_command(
       group, "verify",
       "Check that an exported file is complete and undamaged. This changes nothing and needs no server.", choice);

@@ -38,8 +38,7 @@ void add_change(CLI::App& group, Choice& choice, const std::string& name, const 
   auto change = std::make_shared<Change>(what);
   CLI::App& app = add_command(group, name, description, choice);
   cli::add_address(app, "address", change->address, "The metaserver, as HOST:PORT")->required();
-  app.callback(
-      [change, &choice] { choice.run = [change](Servers& servers) { return change_group(&servers, *change); }; });
+  run_on_choice(app, choice, change, change_group);
 }
 
 }  // namespace
@@ -52,8 +51,7 @@ void add_meta(CLI::App& app, Choice& choice) {
       group, "status", "Show the leader and the state of each metaserver. If there is no leader, the command says why.",
       choice);
   status.add_flag("--json", *as_json, "Print JSON");
-  status.callback(
-      [as_json, &choice] { choice.run = [as_json](Servers& servers) { return show_group(&servers, *as_json); }; });
+  run_on_choice(status, choice, as_json, show_group);
   add_change(group, choice, "add",
              "Add a metaserver to the group. Start it with --join and an empty directory first. In an installed "
              "cluster, mend join does both.",

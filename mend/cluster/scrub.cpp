@@ -144,7 +144,7 @@ void add_scrub(CLI::App& group, Choice& choice) {
                "Wait until all dataservers have finished. If a scrub is already running, also wait for a complete new "
                "one, unless --status is given");
   app.add_flag("--json", options->as_json, "Print JSON");
-  app.callback([options, &choice] { choice.run = [options](Servers& servers) { return scrub(&servers, *options); }; });
+  run_on_choice(app, choice, options, scrub);
 }
 
 }  // namespace mendfs::mend

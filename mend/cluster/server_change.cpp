@@ -2,10 +2,10 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <algorithm>
 #include <chrono>
 #include <cstdio>
 #include <memory>
-#include <optional>
 #include <set>
 #include <utility>
 #include <vector>
@@ -29,42 +29,32 @@ struct ServerChange {
   bool waits = false;
 };
 
-/// The dataserver's part of ring.status; nothing once it has left.
-Task<Result<std::optional<answers::Dataserver>>> find_slot(Servers* servers, std::uint64_t slot,
-                                                           answers::ClusterStatus* status) {
-  MENDFS_CO_TRY(*status, rpc::printable_answer<answers::ClusterStatus>(co_await servers->ask("ring.status")));
-  for (const answers::Dataserver& found : status->slots)
-    if (found.slot == slot) co_return std::optional(found);
-  co_return std::optional<answers::Dataserver>();
-}
-
 /// Prints how far it is until the dataserver has left. Adds the slot to `offline` if it has left without answering.
 Task<Outcome> wait_until_empty(Servers* servers, std::uint64_t slot, std::vector<std::uint64_t>* offline) {
   std::string said;
   std::string filesystem;
   bool is_up = true;
   for (;;) {
-    answers::ClusterStatus status;
-    const auto found = co_await find_slot(servers, slot, &status);
-    if (filesystem.empty()) filesystem = status.cluster;
-    // One that has lost its directory does not list the dataserver either.
-    if (found.ok() && (filesystem.empty() || status.cluster != filesystem))
-      co_return Outcome{
-          kExitNotWell, "",
-          fmt::format("the metaserver no longer knows this filesystem, so dataserver {} may not be empty: "
-                      "keep its disk, and see mend status",
-                      slot)};
+    const auto status = rpc::printable_answer<answers::ClusterStatus>(co_await servers->ask("ring.status"));
     // A metaserver may be away for a while.
-    if (found.ok() && !*found) {
-      const char* what = is_up ? "is empty and has left: it can be stopped" : "has left, and others have its blocks";
-      if (!is_up) offline->push_back(slot);
-      co_return Outcome{kExitDone, fmt::format("dataserver {} {}\n", slot, what), ""};
-    }
-    if (found.ok() && !(*found)->leaving)
-      co_return Outcome{kExitNotWell, "", fmt::format("dataserver {} stays after all", slot)};
-    if (found.ok()) {
-      is_up = !(*found)->is_down();
-      const std::string line = describe_leaving(status, **found);
+    if (status.ok()) {
+      if (filesystem.empty()) filesystem = status->cluster;
+      // One that has lost its directory does not list the dataserver either.
+      if (filesystem.empty() || status->cluster != filesystem)
+        co_return Outcome{
+            kExitNotWell, "",
+            fmt::format("the metaserver no longer knows this filesystem, so dataserver {} may not be empty: "
+                        "keep its disk, and see mend status",
+                        slot)};
+      const auto found = std::ranges::find(status->slots, slot, &answers::Dataserver::slot);
+      if (found == status->slots.end()) {
+        const char* what = is_up ? "is empty and has left: it can be stopped" : "has left, and others have its blocks";
+        if (!is_up) offline->push_back(slot);
+        co_return Outcome{kExitDone, fmt::format("dataserver {} {}\n", slot, what), ""};
+      }
+      if (!found->leaving) co_return Outcome{kExitNotWell, "", fmt::format("dataserver {} stays after all", slot)};
+      is_up = !found->is_down();
+      const std::string line = describe_leaving(*status, *found);
       if (line != said) std::fputs(line.c_str(), stdout);
       // Also if nobody reads on: after exit code 0, somebody may take the disk away.
       (void)std::fflush(stdout);
@@ -100,10 +90,7 @@ Task<Outcome> drain(Servers* servers, ServerChange change) {
   if (slots.code() == ErrorCode::NotFound) co_return Outcome{kExitNotWell, "", slots.error().message};
   if (!slots.ok()) co_return complain(slots.error());
   std::vector<rpc::Value> parameters;
-  if (slots->size() == 1)
-    parameters.emplace_back(*slots->begin());
-  else
-    parameters.emplace_back(rpc::Array(slots->begin(), slots->end()));
+  parameters.emplace_back(rpc::Array(slots->begin(), slots->end()));
   const auto answer =
       co_await servers->change(change.is_to_stay ? "ring.keep_server" : "ring.drain_server", std::move(parameters));
   if (!answer.ok()) co_return complain(answer.error());
@@ -141,13 +128,6 @@ Task<Outcome> replace(Servers* servers, ServerChange change) {
                   "is\n",
                   to_string(change.address), *answer, change.slot),
       ""};
-}
-
-void run_on_choice(CLI::App& app, Choice& choice, std::shared_ptr<ServerChange> change,
-                   Task<Outcome> (*run)(Servers*, ServerChange)) {
-  app.callback([change = std::move(change), run, &choice] {
-    choice.run = [change, run](Servers& servers) { return run(&servers, *change); };
-  });
 }
 
 }  // namespace

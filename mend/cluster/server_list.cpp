@@ -29,8 +29,7 @@ void add_server_list(CLI::App& group, Choice& choice) {
   auto as_json = std::make_shared<bool>(false);
   CLI::App& app = add_command(group, "list", "List the dataservers with ID, address, state and host.", choice);
   app.add_flag("--json", *as_json, "Print JSON");
-  app.callback(
-      [as_json, &choice] { choice.run = [as_json](Servers& servers) { return list_servers(&servers, *as_json); }; });
+  run_on_choice(app, choice, as_json, list_servers);
 }
 
 }  // namespace mendfs::mend

@@ -27,7 +27,7 @@ void add_server_move(CLI::App& group, Choice& choice) {
   CLI::App& app = add_command(group, "move", "Announce a dataserver's new address to all servers and mounts.", choice);
   app.add_option("server", move->slot, "The dataserver's ID, as in `mend server list`")->required()->type_name("ID");
   cli::add_address(app, "address", move->address, "Its new address, as HOST:PORT")->required();
-  app.callback([move, &choice] { choice.run = [move](Servers& servers) { return move_server(&servers, *move); }; });
+  run_on_choice(app, choice, move, move_server);
 }
 
 }  // namespace mendfs::mend

@@ -102,8 +102,7 @@ void add_status(CLI::App& group, Choice& choice) {
   app.footer(
       "Exit code: 0 all is well; 1 something needs attention, such as an unreadable file, a full disk, missing copies "
       "or a server that is down; 2 no metaserver answers, or it runs an older version.");
-  app.callback(
-      [as_json, &choice] { choice.run = [as_json](Servers& servers) { return show_status(&servers, *as_json); }; });
+  run_on_choice(app, choice, as_json, show_status);
 }
 
 }  // namespace mendfs::mend

@@ -257,8 +257,7 @@ void add_upgrade(CLI::App& app, Choice& choice) {
       choice);
   status.add_flag("--json", options->as_json, "Print JSON");
   status.footer("Exit code: 0 the next host may be restarted; 1 not yet; 2 no metaserver answers.");
-  status.callback(
-      [options, &choice] { choice.run = [options](Servers& servers) { return show_upgrade(&servers, *options); }; });
+  run_on_choice(status, choice, options, show_upgrade);
   CLI::App& mounts = *group.add_subcommand(
       "mounts",
       "Switch this machine's mounts to the installed version. Programs keep their open files and locks. "
@@ -284,8 +283,7 @@ void add_upgrade(CLI::App& app, Choice& choice) {
                       "return");
   finish.add_flag("--yes", options->is_sure, "Confirm --without-missing")->needs(without_missing);
   finish.add_flag("--json", options->as_json, "Print JSON");
-  finish.callback(
-      [options, &choice] { choice.run = [options](Servers& servers) { return finish_upgrade(&servers, *options); }; });
+  run_on_choice(finish, choice, options, finish_upgrade);
 }
 
 }  // namespace mendfs::mend

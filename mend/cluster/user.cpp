@@ -136,8 +136,7 @@ void add_user(CLI::App& app, Choice& choice) {
     CLI::App& one = add_command(group, name, description, choice);
     if (name != "list") one.add_option("name", options->name, "The user's name")->required();
     one.add_flag("--json", options->as_json, "Print JSON");
-    one.callback(
-        [options, run, &choice] { choice.run = [options, run](Servers& servers) { return run(&servers, *options); }; });
+    run_on_choice(one, choice, options, run);
     return one;
   };
   CLI::App& add = command(

@@ -11,6 +11,7 @@
 #include <string>
 #include <system_error>
 
+#include "env/posix/system/file_descriptor.h"
 #include "mend/base/answer.h"
 #include "mend/base/commands.h"
 #include "protocol/meta/clone_ioctl.h"
@@ -24,20 +25,6 @@ struct CloneOptions {
   bool as_json = false;
 };
 
-class ClonedFile {
- public:
-  explicit ClonedFile(int descriptor) : descriptor_(descriptor) {}
-  ClonedFile(const ClonedFile&) = delete;
-  ClonedFile& operator=(const ClonedFile&) = delete;
-  ~ClonedFile() {
-    if (descriptor_ >= 0) ::close(descriptor_);
-  }
-  int get() const { return descriptor_; }
-
- private:
-  int descriptor_;
-};
-
 Outcome refuse_clone(const std::string& path, const std::string& why) {
   return {kExitNotWell, "", fmt::format("{}: {}", path, why)};
 }
@@ -46,9 +33,9 @@ std::string last_error() { return std::error_code(errno, std::generic_category()
 
 Outcome make_clone(const CloneOptions& options) {
   // Without O_NONBLOCK, a FIFO would wait for a writer.
-  const ClonedFile source(::open(options.source.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK));
+  const FileDescriptor source(::open(options.source.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK));
   struct stat from{};
-  if (source.get() < 0 || ::fstat(source.get(), &from) != 0) return refuse_clone(options.source, last_error());
+  if (!source.valid() || ::fstat(source.get(), &from) != 0) return refuse_clone(options.source, last_error());
   if (!S_ISREG(from.st_mode)) return refuse_clone(options.source, "only files are cloned");
   protocol::CloneIoctl call;
   const Result<std::optional<std::string>> mount = metaservers_of_mount(options.source);
@@ -59,9 +46,9 @@ Outcome make_clone(const CloneOptions& options) {
   struct stat into{};
   if (::stat(folder.empty() ? "." : folder.c_str(), &into) != 0) return refuse_clone(options.target, last_error());
   if (into.st_dev != from.st_dev) return refuse_clone(options.target, "both files must be named in the same mount");
-  const ClonedFile target(
+  const FileDescriptor target(
       ::open(options.target.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, from.st_mode & ACCESSPERMS));
-  if (target.get() < 0) return refuse_clone(options.target, errno == EEXIST ? "the name is taken" : last_error());
+  if (!target.valid()) return refuse_clone(options.target, errno == EEXIST ? "the name is taken" : last_error());
   const std::string refusal =
       ::ioctl(target.get(), protocol::kCloneIoctl, &call) == 0 ? call.refusal.data() : last_error();
   if (!refusal.empty()) {

@@ -59,8 +59,7 @@ void add_damaged(CLI::App& group, Choice& choice) {
                               choice);
   app.add_flag("--trash", options->in_trash, "List unreadable files in the trash instead, by their former paths");
   app.add_flag("--json", options->as_json, "Print one line of JSON per file");
-  app.callback(
-      [options, &choice] { choice.run = [options](Servers& servers) { return list_damaged(&servers, *options); }; });
+  run_on_choice(app, choice, options, list_damaged);
 }
 
 }  // namespace mendfs::mend

@@ -50,8 +50,7 @@ void add_declare_lost(CLI::App& group, Choice& choice) {
                   "overwritten. Without --yes, the command only shows what would be given up.",
                   choice);
   app.add_flag("--yes", *is_sure, "Really declare the blocks lost");
-  app.callback(
-      [is_sure, &choice] { choice.run = [is_sure](Servers& servers) { return declare_lost(&servers, *is_sure); }; });
+  run_on_choice(app, choice, is_sure, declare_lost);
 }
 
 }  // namespace mendfs::mend

@@ -105,8 +105,7 @@ void add_file_command(CLI::App& group, const std::string& name, const std::strin
       ->required();
   app.add_flag("--blocks", options->with_blocks, "Also list each block");
   app.add_flag("--json", options->as_json, "Print JSON");
-  app.callback(
-      [options, run, &choice] { choice.run = [options, run](Servers& servers) { return run(&servers, *options); }; });
+  run_on_choice(app, choice, options, run);
 }
 
 }  // namespace

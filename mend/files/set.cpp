@@ -68,19 +68,6 @@ Result<std::uint32_t> parse_stripe(std::string_view text) {
   return Error{ErrorCode::InvalidArgument, "the stripe is 512, 1K, 2K, 4K, ... up to 64M"};
 }
 
-template <class T>
-CLI::Option* add_setting(CLI::App& app, const std::string& name, std::optional<T>& target,
-                         Result<T> (*parse)(std::string_view), const std::string& description) {
-  const auto check = [parse](const std::string& text) {
-    const Result<T> parsed = parse(text);
-    return parsed.ok() ? std::string() : parsed.error().message;
-  };
-  return app
-      .add_option_function<std::string>(
-          name, [&target, parse](const std::string& text) { target = *parse(text); }, description)
-      ->check(CLI::Validator(check, ""));
-}
-
 std::string option_of_setting(const SettingRow& row) {
   std::string option = std::string("--") + row.name;
   std::ranges::replace(option, '_', '-');
@@ -308,21 +295,21 @@ void add_set(CLI::App& group, Choice& choice) {
                               "migrated in the background. Clones then share no blocks, so each takes its full size.",
                               choice);
   cli::add_redundancy(app, options->wanted);
-  add_setting(app, "--stripe", options->stripe_size, &parse_stripe,
-              "How many consecutive bytes of a file go to one dataserver: a power of two from one block up to 64M. It "
-              "is 4M in an installed cluster, which suits hard disks, and one block in the original layout")
+  add_parsed(app, "--stripe", options->stripe_size, &parse_stripe,
+             "How many consecutive bytes of a file go to one dataserver: a power of two from one block up to 64M. It "
+             "is 4M in an installed cluster, which suits hard disks, and one block in the original layout")
       ->type_name("SIZE");
   for (const SettingRow& row : InheritedSettings::rows()) add_inherited_setting(app, row, options->inherited);
   protocol::FolderSettings& settings = options->settings;
-  add_setting(app, "--trash", settings.trash, &parse_retention,
-              "How long deleted and replaced files are kept, unless their space is needed: a duration such as 7d, off, "
-              "or inherit (from the parent folder). It is 24h in an installed cluster")
+  add_parsed(app, "--trash", settings.trash, &parse_retention,
+             "How long deleted and replaced files are kept, unless their space is needed: a duration such as 7d, off, "
+             "or inherit (from the parent folder). It is 24h in an installed cluster")
       ->type_name("TIME");
-  add_setting(app, "--quota", settings.quota_bytes, &parse_quota,
-              "Limit the total size of the files in the folder, such as 100G. 0 or off removes the limit")
+  add_parsed(app, "--quota", settings.quota_bytes, &parse_quota,
+             "Limit the total size of the files in the folder, such as 100G. 0 or off removes the limit")
       ->type_name("SIZE");
-  add_setting(app, "--quota-files", settings.quota_files, &parse_quota_of_files,
-              "Limit the number of files and subfolders, such as 100k. 0 or off removes the limit")
+  add_parsed(app, "--quota-files", settings.quota_files, &parse_quota_of_files,
+             "Limit the number of files and subfolders, such as 100k. 0 or off removes the limit")
       ->type_name("N");
   CLI::Option* list = app.add_flag("--list", options->lists,
                                    "List the folders with settings of their own: all, or those at and below PATH");

@@ -70,8 +70,7 @@ void add_simulate(CLI::App& app, Choice& choice) {
       ->required()
       ->type_name("SERVER...");
   loss.add_flag("--json", options->as_json, "Print JSON");
-  loss.callback(
-      [options, &choice] { choice.run = [options](Servers& servers) { return show_loss(&servers, *options); }; });
+  run_on_choice(loss, choice, options, show_loss);
 }
 
 }  // namespace mendfs::mend

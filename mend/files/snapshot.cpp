@@ -112,6 +112,12 @@ Task<Outcome> set_or_show_schedule(FolderCommand command, ScheduleOptions option
   co_return command.done(ScheduleJson{*reply}, std::move(line));
 }
 
+Result<std::int64_t> parse_hold_time(std::string_view text) {
+  Result<std::int64_t> time = parse_retention(text);
+  if (!time.ok() || Duration(*time) >= std::chrono::seconds(1)) return time;
+  return Error{ErrorCode::InvalidArgument, "write a time like 24h or 90d, up to 3650d"};
+}
+
 void add_snapshot_name(CLI::App& app, std::string& name) {
   app.add_option("name", name, "The name of the snapshot")->type_name("NAME")->required();
 }
@@ -141,13 +147,7 @@ void add_snapshot_schedule(CLI::App& group, Choice& choice) {
 }  // namespace
 
 CLI::Option* add_hold_time(CLI::App& app, const char* flag, std::int64_t& length, const char* description) {
-  const auto refusal = [](const std::string& text) {
-    const Result<std::int64_t> time = parse_retention(text);
-    if (!time.ok()) return time.error().message;
-    return std::string(Duration(*time) >= std::chrono::seconds(1) ? "" : "write a time like 24h or 90d, up to 3650d");
-  };
-  const auto take = [&length](const std::string& text) { length = *parse_retention(text); };
-  return app.add_option_function<std::string>(flag, take, description)->type_name("TIME")->check(refusal);
+  return add_parsed(app, flag, length, &parse_hold_time, description)->type_name("TIME");
 }
 
 void add_snapshot(CLI::App& app, Choice& choice) {

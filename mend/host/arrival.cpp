@@ -3,12 +3,12 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <filesystem>
 #include <utility>
 
 #include "cli/known_metaservers.h"
 #include "env/future.h"
 #include "env/posix/system/whole_file.h"
+#include "mend/base/local_file.h"
 #include "mend/cluster/rescue.h"
 #include "mend/host/cluster_work.h"
 #include "mend/host/this_host.h"
@@ -71,9 +71,7 @@ Task<Result<ClusterView>> restore_metadata(Servers* servers, Address metaserver,
 
 /// The first host notes the filesystem last of all, so a command that was interrupted goes on as it began.
 Result<void> note_arrival(cli::KnownMetaservers known, const ClusterView& view) {
-  std::error_code error;
-  std::filesystem::remove(kUnfinishedFile, error);
-  if (error) return error_from_errno(error.value(), fmt::format("cannot remove {}", kUnfinishedFile));
+  MENDFS_TRY_VOID(remove_local_file(kUnfinishedFile));
   if (!known.filesystem.empty()) return {};
   known.filesystem = view.filesystem;
   known.add(view.metaservers());

@@ -21,7 +21,6 @@
 #include "mend/host/this_host.h"
 #include "mend/host/tokens.h"
 #include "metaserver/raft/founding.h"
-#include "protocol/control/control_call.h"
 #include "protocol/meta/session.h"
 #include "rpc/xml.h"
 
@@ -59,13 +58,7 @@ Task<void> ask_members_for_hosts(Servers* servers, ClusterView* view) {
 }
 
 Task<Result<raft::Introduction>> introduction_of(Servers* servers, Address metaserver) {
-  std::vector<rpc::Value> parameters;
-  parameters.emplace_back(rpc::Bytes{pack(raft::IntroduceRequest())});
-  MENDFS_CO_TRY(
-      const rpc::Value answer,
-      co_await servers->ask_server(std::move(metaserver), raft::IntroduceRequest::kMethod, std::move(parameters)));
-  const auto* packed = answer.get<rpc::Bytes>();
-  co_return protocol::unpack_control_reply<raft::IntroduceRequest>(packed != nullptr ? packed->bytes : std::string());
+  return servers->ask_unmarked(std::move(metaserver), raft::IntroduceRequest());
 }
 
 /// A restore or a recovery begins a new group. Returns false if that cannot be told.

@@ -82,8 +82,7 @@ void add_host_commands(CLI::App& app, Choice& choice) {
       choice);
   remove.add_option("host", removal->name, "The name of the host, as \"mend status\" shows it")->required();
   remove.add_flag("--dry-run", removal->is_dry_run, "Only print what would be done");
-  remove.callback(
-      [removal, &choice] { choice.run = [removal](Servers& servers) { return remove_host(&servers, *removal); }; });
+  run_on_choice(remove, choice, removal, remove_host);
 }
 
 }  // namespace mendfs::mend

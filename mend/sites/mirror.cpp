@@ -147,18 +147,16 @@ Task<Outcome> run_other_end(Choice* choice, Servers* servers, std::string only) 
   co_return Outcome{is_done ? kExitDone : kExitNotWell, "", ""};
 }
 
+Result<std::int64_t> parse_timer_period(std::string_view text) {
+  Result<std::int64_t> time = parse_retention(text);
+  if (time.ok() && (*time == 0 || Duration(*time) >= std::chrono::minutes(1))) return time;
+  return Error{ErrorCode::InvalidArgument, "write a time like 15m or 24h, of a minute at least, or off"};
+}
+
 void add_timer_options(CLI::App& app, MirrorOptions& options) {
-  const auto refusal = [](const std::string& text) {
-    const Result<std::int64_t> time = parse_retention(text);
-    const bool is_fit = time.ok() && (*time == 0 || Duration(*time) >= std::chrono::minutes(1));
-    return std::string(is_fit ? "" : "write a time like 15m or 24h, of a minute at least, or off");
-  };
-  const auto take = [&options](const std::string& text) { options.timer = *parse_retention(text); };
-  app.add_option_function<std::string>(
-         "--every", take,
-         "Install a systemd timer that runs the mirror at this interval, such as 24h. off removes the timer")
-      ->type_name("TIME")
-      ->check(refusal);
+  add_parsed(app, "--every", options.timer, &parse_timer_period,
+             "Install a systemd timer that runs the mirror at this interval, such as 24h. off removes the timer")
+      ->type_name("TIME");
   add_hold_time(app, "--period", options.wishes.every,
                 "The interval of your own timer or cron job, so that the target can warn when two runs are missed");
 }

@@ -84,15 +84,9 @@ void add_transfer_options(CLI::App& app, TransferOptions& options) {
 }
 
 void add_sending_options(CLI::App& app, TransferOptions& options) {
-  const auto refusal = [](const std::string& text) {
-    const Result<std::uint64_t> size = parse_byte_size(text);
-    return size.ok() ? std::string() : size.error().message;
-  };
-  const auto take = [&options](const std::string& text) { options.wishes.bytes_per_second = *parse_byte_size(text); };
-  app.add_option_function<std::string>("--bwlimit", take,
-                                       "Limit the transfer to this many bytes per second, such as 10M")
-      ->type_name("SIZE")
-      ->check(refusal);
+  add_parsed(app, "--bwlimit", options.wishes.bytes_per_second, &parse_byte_size,
+             "Limit the transfer to this many bytes per second, such as 10M")
+      ->type_name("SIZE");
 }
 
 void add_receiving_options(CLI::App& app, TransferOptions& options) {
