@@ -151,7 +151,7 @@ Result<void> Keeper::give_device() {
   if (is_ending_) return {};
   if (!device_) {
     MENDFS_TRY(device_, Device::mount(plan_.setup.mountpoint, plan_.options));
-    if (const Result<void> raised = raise_read_ahead(plan_.setup.mountpoint); !raised.ok())
+    if (const Result<void> raised = raise_read_ahead(device_->number()); !raised.ok())
       log(LogLevel::Debug, fmt::format("the kernel reads ahead in small pieces reason=\"{}\"", raised.error().message));
     listen();
   }

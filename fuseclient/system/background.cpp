@@ -10,7 +10,6 @@
 #include <cstdlib>
 #include <cstring>
 #include <fstream>
-#include <utility>
 
 namespace mendfs::fuse {
 namespace {
@@ -67,33 +66,27 @@ Background Background::fork() {
 
 Background Background::none() { return Background(-1); }
 
-Background::Background(Background&& other) noexcept : parent_(std::exchange(other.parent_, -1)) {}
-
-Background::~Background() {
-  if (parent_ >= 0) ::close(parent_);
-}
-
 void Background::ready(const std::string& pid_file) {
   if (!pid_file.empty() && !(std::ofstream(pid_file) << ::getpid() << '\n').flush()) {
     print(fmt::format("mounted, but cannot write {}", pid_file));
   }
-  if (parent_ < 0) return;
+  if (!parent_.valid()) return;
   // Not earlier: while an automount is pending, autofs lets only the automounter's process group reach the mountpoint.
   ::setsid();
   // The parent may have been killed meanwhile: the mount stands all the same.
-  static_cast<void>(!::write(parent_, &kReady, 1));
-  ::close(std::exchange(parent_, -1));
+  static_cast<void>(!::write(parent_.get(), &kReady, 1));
+  parent_ = FileDescriptor();
   use_null_device(STDERR_FILENO, STDERR_FILENO);
   static_cast<void>(!::chdir("/"));
 }
 
 void Background::failed(const std::string& sentence) {
-  if (parent_ < 0) {
+  if (!parent_.valid()) {
     print(sentence);
     return;
   }
-  static_cast<void>(!::write(parent_, sentence.data(), sentence.size()));
-  ::close(std::exchange(parent_, -1));
+  static_cast<void>(!::write(parent_.get(), sentence.data(), sentence.size()));
+  parent_ = FileDescriptor();
 }
 
 }  // namespace mendfs::fuse

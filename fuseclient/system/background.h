@@ -10,6 +10,8 @@
 
 #include <string>
 
+#include "env/posix/system/file_descriptor.h"
+
 namespace mendfs::fuse {
 
 class Background {
@@ -18,8 +20,6 @@ class Background {
   static Background fork();
   /// Stays in the foreground: failed() only prints.
   static Background none();
-  Background(Background&& other) noexcept;
-  ~Background();
 
   /// `pid_file` is written first, unless it is empty.
   void ready(const std::string& pid_file);
@@ -27,7 +27,7 @@ class Background {
 
  private:
   explicit Background(int parent) : parent_(parent) {}
-  int parent_;  // the pipe to it, or -1
+  FileDescriptor parent_;  // the pipe to it, if there is one
 };
 
 }  // namespace mendfs::fuse

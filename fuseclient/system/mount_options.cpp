@@ -2,10 +2,11 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
 #include <array>
-#include <charconv>
 #include <utility>
 
+#include "base/text.h"
 #include "cli/quantities.h"
 
 namespace mendfs::fuse {
@@ -40,14 +41,6 @@ Switch{"clone", &MountOptions::clones, true},
 constexpr std::array<std::string_view, 6> kKernelFlags = {"dev", "nodev", "suid", "nosuid", "exec", "noexec"};
 constexpr std::array<std::string_view, 2> kAlwaysSo = {"default_permissions", "defaults"};
 
-template <std::size_t N>
-bool contains(const std::array<std::string_view, N>& words, std::string_view word) {
-  for (std::string_view known : words) {
-    if (known == word) return true;
-  }
-  return false;
-}
-
 Result<void> set_timeout(std::string_view value, MountOptions& options) {
   constexpr std::uint64_t kSecondsMax = 365ULL * 24 * 3600;
   const Result<std::uint64_t> seconds = cli::parse_duration_in(value, std::chrono::seconds(1));
@@ -61,9 +54,8 @@ Result<void> set_timeout(std::string_view value, MountOptions& options) {
 }
 
 Result<void> set_metrics_port(std::string_view value, MountOptions& options) {
-  std::uint16_t port = 0;
-  const auto [end, error] = std::from_chars(value.data(), value.data() + value.size(), port);
-  if (error != std::errc() || end != value.data() + value.size() || port == 0)
+  const std::uint16_t port = number_of<std::uint16_t>(value).value_or(0);
+  if (port == 0)
     return Error{ErrorCode::InvalidArgument, fmt::format("-o metrics={}: must be a port, 1 to 65535", value)};
   options.metrics_port = port;
   return {};
@@ -71,9 +63,8 @@ Result<void> set_metrics_port(std::string_view value, MountOptions& options) {
 
 Result<void> set_thread_count(std::string_view value, MountOptions& options) {
   constexpr int kCountMax = 64;
-  int count = 0;
-  const auto [end, error] = std::from_chars(value.data(), value.data() + value.size(), count);
-  if (error != std::errc() || end != value.data() + value.size() || count < 1 || count > kCountMax)
+  const int count = number_of<int>(value).value_or(0);
+  if (count < 1 || count > kCountMax)
     return Error{ErrorCode::InvalidArgument, fmt::format("-o threads={}: must be a count, 1 to {}", value, kCountMax)};
   options.thread_count = count;
   return {};
@@ -107,8 +98,8 @@ Result<void> add_word(std::string_view word, MountOptions& options) {
       return {};
     }
   }
-  if (contains(kAlwaysSo, word)) return {};
-  if (contains(kKernelFlags, word)) {
+  if (std::ranges::contains(kAlwaysSo, word)) return {};
+  if (std::ranges::contains(kKernelFlags, word)) {
     options.kernel_flags += fmt::format(",{}", word);
     return {};
   }

@@ -9,6 +9,7 @@
 #include <cstring>
 #include <filesystem>
 
+#include "base/text.h"
 #include "fuseclient/system/mountinfo.h"
 #include "fuseclient/system/process.h"
 
@@ -76,12 +77,9 @@ Result<std::string> check_mountpoint(const std::string& mountpoint, bool nonempt
 bool allows_user_allow_other(std::string_view fuse_conf) {
   while (!fuse_conf.empty()) {
     const std::size_t end = fuse_conf.find('\n');
-    std::string_view line = fuse_conf.substr(0, end);
+    const std::string_view line = fuse_conf.substr(0, end);
     fuse_conf = end == std::string_view::npos ? std::string_view() : fuse_conf.substr(end + 1);
-    line = line.substr(0, line.find('#'));
-    while (!line.empty() && (line.back() == ' ' || line.back() == '\t')) line.remove_suffix(1);
-    while (!line.empty() && (line.front() == ' ' || line.front() == '\t')) line.remove_prefix(1);
-    if (line == "user_allow_other") return true;
+    if (trimmed(line.substr(0, line.find('#'))) == "user_allow_other") return true;
   }
   return false;
 }

@@ -8,7 +8,7 @@
 namespace mendfs::fuse {
 
 /// As much as one request carries. While mounting, the kernel takes only less than its own 128 KiB; this asks sysfs,
-/// which heeds root alone. `mountpoint` is absolute.
-Result<void> raise_read_ahead(const std::string& mountpoint);
+/// which heeds root alone. `device` is the "major:minor" of the mount.
+Result<void> raise_read_ahead(const std::string& device);
 
 }  // namespace mendfs::fuse
