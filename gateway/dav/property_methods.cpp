@@ -131,16 +131,13 @@ Task<Result<Patched>> store_patches(Tree* tree, InodeNumber inode, const std::ve
   const NameLocks::Lock turn = co_await tree->locks().lock(std::move(no_name));
   MENDFS_CO_TRY(Properties properties, co_await stored_properties(tree, inode));
   apply_patches(*patches, properties);
-  protocol::SetXattrRequest request;
-  request.inode = inode;
-  request.name = kPropertiesName;
-  request.value = write_properties(properties);
-  if (request.value.size() > protocol::kXattrValueSizeMax) co_return Patched::NoRoom;
+  std::string text = write_properties(properties);
+  if (text.size() > protocol::kXattrValueSizeMax) co_return Patched::NoRoom;
   Result<void> stored;
   if (properties.empty())
     stored = co_await tree->in_time(tree->filesystem().remove_xattr(inode, kPropertiesName));
   else
-    stored = co_await tree->in_time(tree->filesystem().set_xattr(std::move(request)));
+    stored = co_await tree->set_xattr(inode, kPropertiesName, std::move(text));
   if (stored.code() == ErrorCode::NoSpace) co_return Patched::NoRoom;
   if (!stored && stored.code() != ErrorCode::NoAttribute) co_return stored.error();
   co_return Patched::Yes;

@@ -41,14 +41,6 @@ struct Doomed {
 
 Error error_at(const Path& path, const Error& error) { return {error.code, to_string(path) + ": " + error.message}; }
 
-Task<Result<void>> set_mode(Tree* tree, InodeNumber inode, std::uint32_t mode) {
-  protocol::SetAttributesRequest request;
-  request.inode = inode;
-  request.mode = mode & 07777;
-  MENDFS_CO_TRY_VOID(co_await tree->in_time(tree->filesystem().set_attributes(request)));
-  co_return Result<void>{};
-}
-
 /// Copies a file, or a folder without its content. Returns whether it was a folder.
 Task<Result<bool>> copy_one(Home* home, Path from, Path to) {
   Tree& tree = home->tree;
@@ -68,16 +60,10 @@ Task<Result<bool>> copy_one(Home* home, Path from, Path to) {
   }
   // Others get no right that they lack for the source, and a program stays executable.
   const std::uint32_t mode = (made.mode & ~077U) | (made.mode & source.mode & 066) | (source.mode & 0111);
-  if (mode != made.mode) MENDFS_CO_TRY_VOID(co_await set_mode(&tree, made.inode, mode));
+  if (mode != made.mode) MENDFS_CO_TRY_VOID(co_await tree.set_mode(made.inode, mode));
   Result<std::string> properties = co_await tree.in_time(tree.filesystem().get_xattr(source.inode, kPropertiesName));
   if (!properties && properties.code() != ErrorCode::NoAttribute) co_return properties.error();
-  if (properties) {
-    protocol::SetXattrRequest request;
-    request.inode = made.inode;
-    request.name = kPropertiesName;
-    request.value = std::move(*properties);
-    MENDFS_CO_TRY_VOID(co_await tree.in_time(tree.filesystem().set_xattr(std::move(request))));
-  }
+  if (properties) MENDFS_CO_TRY_VOID(co_await tree.set_xattr(made.inode, kPropertiesName, std::move(*properties)));
   co_return S_ISDIR(source.mode);
 }
 
@@ -99,8 +85,6 @@ Task<Result<void>> copy_members(Home* home, Path from, Path to, std::size_t dept
     if (page.end || page.entries.empty()) co_return Result<void>{};
   }
 }
-
-bool is_gone(ErrorCode code) { return code == ErrorCode::NotFound || code == ErrorCode::StaleHandle; }
 
 Task<Result<InodeNumber>> folder_around(Tree* tree, Path path) {
   path.pop_back();
@@ -273,7 +257,7 @@ Task<Result<bool>> move_whole(Tree& tree, Path from, Path to, Tree::Replace repl
 Task<Result<Workshop>> open_workshop(Tree& tree, Path path) {
   path.back() = fmt::format(".copy-{:016x}", tree.random().next());
   MENDFS_CO_TRY(const protocol::Attributes made, co_await tree.make_directory(path));
-  const Result<void> closed = co_await set_mode(&tree, made.inode, made.mode & ~077U);
+  const Result<protocol::Attributes> closed = co_await tree.set_mode(made.inode, made.mode & ~077U);
   if (!closed) {
     (void)co_await tree.remove(path, Condition(), Tree::Removal::Final);
     co_return closed.error();

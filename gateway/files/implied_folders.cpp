@@ -60,17 +60,6 @@ Task<Result<bool>> has_own_rights(Tree* tree, const protocol::Attributes* folder
   co_return !has_usual_group || !are_as_new(own, around.default_acl);
 }
 
-template <class Operation>
-Task<Result<protocol::FolderReply>> ask_about(Tree* tree, InodeNumber folder, std::string after) {
-  protocol::FolderRequest request;
-  request.after = std::move(after);
-  request.operation = Operation();
-  request.top = folder;
-  request.path = to_string(Path());
-  request.user = User();
-  return tree->in_time(tree->filesystem().ask_folder(std::move(request)));
-}
-
 Task<Result<std::string>> write_min_of(Tree* tree, InodeNumber folder) {
   return tree->in_time(tree->filesystem().get_xattr(folder, "user.mendfs.write_min"));
 }
@@ -88,13 +77,13 @@ Task<Result<bool>> has_own_settings(Tree* tree, const protocol::Attributes* fold
     MENDFS_CO_TRY(const std::string around, co_await write_min_of(tree, parent->inode));
     if (own != around) co_return true;
   }
-  MENDFS_CO_TRY(const protocol::FolderReply here, co_await ask_about<Measure>(tree, folder->inode, ""));
-  MENDFS_CO_TRY(const protocol::FolderReply above, co_await ask_about<Measure>(tree, parent->inode, ""));
+  MENDFS_CO_TRY(const protocol::FolderReply here, co_await tree->ask_about(folder->inode, Measure()));
+  MENDFS_CO_TRY(const protocol::FolderReply above, co_await tree->ask_about(parent->inode, Measure()));
   if (here.quota_bytes != 0 || here.quota_files != 0 || here.trash != above.trash) co_return true;
   // Each page has the schedule. The first one would count the space of all snapshots, and this one is empty.
   const std::string after_all = std::to_string(INT64_MAX);
   MENDFS_CO_TRY(const protocol::FolderReply snapshots,
-                co_await ask_about<ListSnapshots>(tree, folder->inode, after_all));
+                co_await tree->ask_about(folder->inode, ListSnapshots(), after_all));
   co_return snapshots.schedule != protocol::Schedule();
 }
 

@@ -62,13 +62,8 @@ Task<void> Overdraft::end() {
 
 /// A folder may have no room for another attribute. That must not stop an upload.
 Task<void> Overdraft::write_notes() {
-  for (const ByteQuota& quota : quotas_) {
-    protocol::SetXattrRequest request;
-    request.inode = quota.inode;
-    request.name = note_name_;
-    request.value = std::to_string(tree_.loop().wall_now());
-    (void)co_await tree_.in_time(tree_.filesystem().set_xattr(std::move(request)));
-  }
+  for (const ByteQuota& quota : quotas_)
+    (void)co_await tree_.set_xattr(quota.inode, note_name_, std::to_string(tree_.loop().wall_now()));
 }
 
 Task<void> Overdraft::keep_notes_fresh() {

@@ -95,12 +95,7 @@ Task<Result<void>> check_room_to_replace(Tree& tree, Path from, Path to) {
 }
 
 Task<Result<protocol::FolderReply>> measure_folder(Tree& tree, InodeNumber folder) {
-  protocol::FolderRequest request;
-  request.operation = protocol::folder_op::Measure();
-  request.top = folder;
-  request.path = to_string(Path());
-  request.user = User();
-  Result<protocol::FolderReply> reply = co_await tree.in_time(tree.filesystem().ask_folder(std::move(request)));
+  Result<protocol::FolderReply> reply = co_await tree.ask_about(folder, protocol::folder_op::Measure());
   if (!reply && reply.code() != ErrorCode::Unavailable) co_return protocol::FolderReply();
   co_return reply;
 }

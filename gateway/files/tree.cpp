@@ -233,12 +233,7 @@ Task<Result<void>> Tree::make_directories(Path path, std::string mark) {
     // They would fill the quota, and S3 does not list them.
     for (; next.code() == ErrorCode::OverQuota && !undoing.empty(); undoing.pop_back())
       (void)co_await in_time(filesystem_.remove(undoing.back()));
-    if (next && !mark.empty()) {
-      protocol::SetXattrRequest request;
-      request.inode = next->inode;
-      request.name = mark;
-      MENDFS_CO_TRY_VOID(co_await in_time(filesystem_.set_xattr(std::move(request))));
-    }
+    if (next && !mark.empty()) MENDFS_CO_TRY_VOID(co_await set_xattr(next->inode, mark, ""));
     if (next.code() == ErrorCode::Exists) next = co_await in_time(filesystem_.lookup(reached.last.inode, path[i]));
     MENDFS_CO_TRY(reached.last, std::move(next));
   }
@@ -279,6 +274,32 @@ Task<Result<protocol::Attributes>> Tree::make_directory_in(InodeNumber parent, s
   request.uid = user_.uid;
   request.gid = user_.gid;
   co_return co_await in_time(filesystem_.make(std::move(request)));
+}
+
+Task<Result<void>> Tree::set_xattr(InodeNumber inode, std::string_view name, std::string value) {
+  protocol::SetXattrRequest request;
+  request.inode = inode;
+  request.name = name;
+  request.value = std::move(value);
+  return in_time(filesystem_.set_xattr(std::move(request)));
+}
+
+Task<Result<protocol::Attributes>> Tree::set_mode(InodeNumber inode, std::uint32_t mode) {
+  protocol::SetAttributesRequest request;
+  request.inode = inode;
+  request.mode = mode & 07777;
+  return in_time(filesystem_.set_attributes(request));
+}
+
+Task<Result<protocol::FolderReply>> Tree::ask_about(InodeNumber folder, protocol::FolderOperation operation,
+                                                    std::string after) {
+  protocol::FolderRequest request;
+  request.after = std::move(after);
+  request.operation = std::move(operation);
+  request.top = folder;
+  request.path = to_string(Path());
+  request.user = User();
+  return in_time(filesystem_.ask_folder(std::move(request)));
 }
 
 Task<Result<void>> Tree::remove(Path path, Condition condition, Removal removal) {

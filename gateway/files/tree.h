@@ -36,6 +36,9 @@ constexpr std::size_t kNewDepthMax = 512;
 /// Of what was read.
 constexpr std::size_t kKeptMax = 256u << 20;
 
+/// Returns whether a call has failed because its name or its inode no longer exists.
+inline bool is_gone(ErrorCode code) { return code == ErrorCode::NotFound || code == ErrorCode::StaleHandle; }
+
 struct Account;
 class Accounts;
 
@@ -159,6 +162,11 @@ class Tree {
   Task<Result<Path>> existing_part(Path path);
   /// Without a look at rights and names.
   Task<Result<protocol::Attributes>> make_directory_in(InodeNumber parent, std::string name);
+  // These calls check nobody's rights either.
+  Task<Result<void>> set_xattr(InodeNumber inode, std::string_view name, std::string value);
+  Task<Result<protocol::Attributes>> set_mode(InodeNumber inode, std::uint32_t mode);
+  Task<Result<protocol::FolderReply>> ask_about(InodeNumber folder, protocol::FolderOperation operation,
+                                                std::string after = "");
   /// What was read of the file may be wrong.
   void forget(InodeNumber inode) { shared_->kept.forget(inode); }
 

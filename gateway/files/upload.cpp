@@ -30,8 +30,6 @@ constexpr std::size_t kHashedHereMax = 64u << 10;
 /// Somebody may remove an empty folder just before a file gets there; then it is made again.
 constexpr int kFolderAttemptsMax = 8;
 
-bool has_lost_folder(ErrorCode code) { return code == ErrorCode::NotFound || code == ErrorCode::StaleHandle; }
-
 /// Whether writes of the file wait, but for no server that is away.
 bool is_held_by_live_servers(const client::Filesystem& filesystem, const protocol::Attributes& file) {
   bool is_held = false;
@@ -106,11 +104,8 @@ Task<Result<void>> copy_rights(Tree& tree, protocol::Attributes from, InodeNumbe
   MENDFS_CO_TRY_VOID(co_await tree.in_time(filesystem.set_attributes(owner)));
   if (!has_acl) co_return Result<void>{};
   // The rest of the mode follows the ACL.
-  protocol::SetXattrRequest acl;
-  acl.inode = to;
-  acl.name = acl_name;
-  MENDFS_CO_TRY(acl.value, co_await tree.in_time(filesystem.get_xattr(from.inode, acl_name)));
-  co_return co_await tree.in_time(filesystem.set_xattr(std::move(acl)));
+  MENDFS_CO_TRY(std::string acl, co_await tree.in_time(filesystem.get_xattr(from.inode, acl_name)));
+  co_return co_await tree.set_xattr(to, acl_name, std::move(acl));
 }
 
 Draft::~Draft() {
@@ -227,11 +222,8 @@ Task<Result<void>> Uploads::copy_attributes(protocol::Attributes from, InodeNumb
   for (const std::string& name : names) {
     const bool is_right = name == protocol::kCapabilityName || name == protocol::kAccessAclName;
     if (is_right || name.starts_with(protocol::kS3RecordName)) continue;
-    protocol::SetXattrRequest request;
-    request.inode = to;
-    request.name = name;
-    MENDFS_CO_TRY(request.value, co_await tree_.in_time(filesystem.get_xattr(from.inode, name)));
-    MENDFS_CO_TRY_VOID(co_await tree_.in_time(filesystem.set_xattr(std::move(request))));
+    MENDFS_CO_TRY(std::string value, co_await tree_.in_time(filesystem.get_xattr(from.inode, name)));
+    MENDFS_CO_TRY_VOID(co_await tree_.set_xattr(to, name, std::move(value)));
   }
   co_return co_await copy_rights(tree_, std::move(from), to);
 }
@@ -275,12 +267,12 @@ Task<Result<Draft>> Uploads::receive_for(Path path, ByteSource& source, Conditio
     Task<Result<Tree::Place>> search = folders == Folders::None ? tree_.place_for_file(path) : place_for_draft(path);
     const Result<Tree::Place> place = co_await std::move(search);
     const bool may_repeat = attempt < kFolderAttemptsMax;
-    if (may_repeat && has_lost_folder(place.code())) continue;
+    if (may_repeat && is_gone(place.code())) continue;
     if (!place) co_return place.error();
     MENDFS_CO_TRY_VOID(co_await tree_.check_condition(condition, place->now));
     std::string name = draft_name();
     Result<client::Opened> opened = co_await begin(&*place, name);
-    if (may_repeat && has_lost_folder(opened.code())) continue;
+    if (may_repeat && is_gone(opened.code())) continue;
     if (!opened) co_return opened.error();
     Draft draft = draft_of(*opened, *place, std::move(name));
     Path folder(path.begin(), path.end() - 1);
@@ -335,11 +327,8 @@ Task<Result<std::uint32_t>> Uploads::count_version(InodeNumber old, InodeNumber 
   const Result<std::string> last = co_await tree_.in_time(tree_.filesystem().get_xattr(old, kVersionName));
   if (!last && last.code() != ErrorCode::NoAttribute) co_return last.error();
   if (last) (void)std::from_chars(last->data(), last->data() + last->size(), version);
-  protocol::SetXattrRequest request;
-  request.inode = now;
-  request.name = kVersionName;
-  request.value = std::to_string(++version);
-  MENDFS_CO_TRY_VOID(co_await tree_.in_time(tree_.filesystem().set_xattr(std::move(request))));
+  ++version;
+  MENDFS_CO_TRY_VOID(co_await tree_.set_xattr(now, kVersionName, std::to_string(version)));
   co_return version;
 }
 
@@ -363,10 +352,10 @@ Task<Result<void>> Uploads::make_folders(const Draft* draft, Path path) {
 Task<Result<Stored>> Uploads::put(Draft draft, Path path, Condition condition, Versions versions) {
   for (int attempt = 1;; ++attempt) {
     Result<Stored> stored = co_await replace(&draft, path, condition, versions);
-    if (draft.is_in_place_ || !has_lost_folder(stored.code()) || attempt == kFolderAttemptsMax) co_return stored;
+    if (draft.is_in_place_ || !is_gone(stored.code()) || attempt == kFolderAttemptsMax) co_return stored;
     if (condition.if_match && stored.code() == ErrorCode::NotFound) co_return condition.check(std::nullopt).error();
     const Result<void> made = co_await make_folders(&draft, path);
-    if (!made && !has_lost_folder(made.code())) co_return made.error();
+    if (!made && !is_gone(made.code())) co_return made.error();
   }
 }
 
@@ -379,13 +368,8 @@ Task<Result<Stored>> Uploads::replace(Draft* draft, Path path, Condition conditi
   Stored stored;
   stored.is_new = !place.now;
   if (place.now) MENDFS_CO_TRY_VOID(co_await copy_attributes(*place.now, inode));
-  if (!place.now && draft->file_.mode) {
-    // What it was to replace has been deleted meanwhile.
-    protocol::SetAttributesRequest request;
-    request.inode = inode;
-    request.mode = draft->file_.mode;
-    MENDFS_CO_TRY_VOID(co_await tree_.in_time(tree_.filesystem().set_attributes(request)));
-  }
+  // What it was to replace has been deleted meanwhile.
+  if (!place.now && draft->file_.mode) MENDFS_CO_TRY_VOID(co_await tree_.set_mode(inode, *draft->file_.mode));
   if (place.now && versions == Versions::Counted) {
     MENDFS_CO_TRY(stored.version, co_await count_version(place.now->inode, inode));
   }
@@ -406,11 +390,7 @@ Task<Result<protocol::Attributes>> Uploads::make_folder(Path path, Keeping keepi
   const std::pair<std::string_view, std::uint32_t> settings[] = {{protocol::kCopiesName, keeping.copies},
                                                                  {protocol::kWriteMinName, keeping.write_min}};
   for (const auto& [attribute, number] : settings) {
-    protocol::SetXattrRequest request;
-    request.inode = made.inode;
-    request.name = attribute;
-    request.value = std::to_string(number);
-    const Result<void> set = co_await tree_.in_time(tree_.filesystem().set_xattr(std::move(request)));
+    const Result<void> set = co_await tree_.set_xattr(made.inode, attribute, std::to_string(number));
     if (set.code() == ErrorCode::InvalidArgument) break;  // there are fewer dataservers
     if (!set) co_return set.error();
   }

@@ -14,12 +14,14 @@ constexpr const char* kDateForm = "%a, %d %b %Y %H:%M:%S GMT";
 
 std::int64_t second_of(WallTime time) { return std::chrono::floor<std::chrono::seconds>(Duration(time)).count(); }
 
-std::string write_date(std::int64_t second) {
+std::string write_date(std::int64_t second) { return write_second(second, kDateForm); }
+
+std::string write_second(std::int64_t second, const char* form) {
   const std::time_t time = second;
   std::tm parts{};
   ::gmtime_r(&time, &parts);
   std::array<char, 64> text{};
-  return {text.data(), std::strftime(text.data(), text.size(), kDateForm, &parts)};
+  return {text.data(), std::strftime(text.data(), text.size(), form, &parts)};
 }
 
 std::optional<std::int64_t> parse_date(const std::string& text) {

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "gateway/dav/whole_trees.h"
+#include "gateway/service/folder_json.h"
 #include "gateway/site/home.h"
 #include "gateway/site/overwrite.h"
 #include "gateway/site/replies.h"
@@ -17,12 +18,6 @@ namespace {
 constexpr std::string_view kTreePrefix = "/fs";
 constexpr std::uint32_t kPageDefault = 100;
 
-const char* type_name(std::uint32_t mode) {
-  if (S_ISREG(mode)) return "file";
-  if (S_ISDIR(mode)) return "folder";
-  return S_ISLNK(mode) ? "symlink" : "other";
-}
-
 std::string address_of(const Path& path) {
   std::string address(kTreePrefix);
   for (const std::string& name : path) address.append("/").append(encode_percent(name));
@@ -30,10 +25,9 @@ std::string address_of(const Path& path) {
 }
 
 Json describe(const protocol::Attributes& attributes) {
-  constexpr double kSecond = 1e9;
-  return {{"type", type_name(attributes.mode)},
+  return {{"type", folder_json::type_of(attributes.mode)},
           {"size", attributes.size},
-          {"modified", static_cast<double>(attributes.mtime) / kSecond},
+          {"modified", folder_json::seconds_in(attributes.mtime)},
           {"mode", fmt::format("{:04o}", attributes.mode & 07777)},
           {"uid", attributes.uid},
           {"gid", attributes.gid},

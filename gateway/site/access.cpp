@@ -2,9 +2,6 @@
 
 #include <crypt.h>
 #include <fmt/core.h>
-#include <openssl/crypto.h>
-#include <openssl/evp.h>
-#include <openssl/hmac.h>
 
 #include <algorithm>
 #include <array>
@@ -14,6 +11,7 @@
 #include "base/text.h"
 #include "env/addresses.h"
 #include "gateway/files/beside_loop.h"
+#include "gateway/s3/wire/hasher.h"
 #include "gateway/s3/wire/text.h"
 #include "gateway/site/replies.h"
 
@@ -36,10 +34,6 @@ bool is_address(const std::string& host) {
 
 bool is_among(const std::string& host, const std::vector<std::string>& names) {
   return std::any_of(names.begin(), names.end(), [&](const std::string& name) { return lower_case(name) == host; });
-}
-
-bool are_equal(const std::string& one, const std::string& other) {
-  return one.size() == other.size() && CRYPTO_memcmp(one.data(), other.data(), one.size()) == 0;
 }
 
 std::string slow_hash(const std::string& secret, const std::string& setting) {
@@ -131,22 +125,14 @@ Password::Password(Loop& loop, Threads& threads, Random& random, std::string has
       key_(fmt::format("{:016x}{:016x}", random.next(), random.next())),
       turn_(loop) {}
 
-std::string Password::quick_hash(const std::string& secret) const {
-  std::array<unsigned char, EVP_MAX_MD_SIZE> digest{};
-  unsigned size = 0;
-  ::HMAC(::EVP_sha256(), key_.data(), static_cast<int>(key_.size()),
-         reinterpret_cast<const unsigned char*>(secret.data()), secret.size(), digest.data(), &size);
-  return {digest.begin(), digest.begin() + size};
-}
-
 Task<bool> Password::is_right(std::string secret) {
   if (secret.size() > kSecretSizeMax || secret.find('\0') != std::string::npos) co_return false;
-  const std::string quick = quick_hash(secret);
-  if (!right_.empty() && are_equal(quick, right_)) co_return true;
+  const std::string quick = s3::hmac_sha256(key_, secret);
+  if (!right_.empty() && s3::is_same_secret(quick, right_)) co_return true;
   const Mutex::Lock turn = co_await turn_.lock();
   std::function<std::string()> work = [secret, setting = hash_] { return slow_hash(secret, setting); };
   const std::string hash = co_await beside_loop(loop_, threads_, std::move(work));
-  const bool is_right = are_equal(hash, hash_);
+  const bool is_right = s3::is_same_secret(hash, hash_);
   if (is_right) right_ = quick;
   co_return is_right;
 }
@@ -172,7 +158,7 @@ Task<Admission> Guard::identify(Exchange* exchange) {
   const std::optional<Credentials> given = credentials_in(request);
   if (users_exist && given) {
     Result<Account> account = co_await accounts_.find(given->name);
-    if (account && request.is_private() && are_equal(given->secret, account->secret_key)) {
+    if (account && request.is_private() && s3::is_same_secret(given->secret, account->secret_key)) {
       Admission admission;
       admission.caller.account = std::move(*account);
       co_return admission;

@@ -47,13 +47,11 @@ class Password {
   Task<bool> is_right(std::string secret);
 
  private:
-  std::string quick_hash(const std::string& secret) const;
-
   Loop& loop_;
   Threads& threads_;
   const std::string hash_;
   const std::string key_;  // of this process
-  std::string right_;      // quick_hash() of the right secret, once it is known
+  std::string right_;      // the HMAC of the right secret, once it is known
   Mutex turn_;
 };
 

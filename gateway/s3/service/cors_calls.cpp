@@ -99,13 +99,10 @@ Outcome answer_get_cors(Call& call) {
 }
 
 Outcome answer_put_cors(Call& call) {
-  protocol::SetXattrRequest request;
-  request.name = kCorsName;
-  MENDFS_CO_TRY(request.value, co_await call.read_text());
-  MENDFS_CO_TRY_VOID(parse_cors(request.value));
+  MENDFS_CO_TRY(std::string xml, co_await call.read_text());
+  MENDFS_CO_TRY_VOID(parse_cors(xml));
   MENDFS_CO_TRY(const InodeNumber bucket, co_await changeable_bucket(call));
-  request.inode = bucket;
-  MENDFS_CO_TRY_VOID(co_await call.tree.in_time(call.tree.filesystem().set_xattr(std::move(request))));
+  MENDFS_CO_TRY_VOID(co_await call.tree.set_xattr(bucket, kCorsName, std::move(xml)));
   co_return Reply();
 }
 

@@ -120,12 +120,9 @@ Task<Duration> Expiry::count_idle_time(protocol::Attributes folder) {
     idle.length = std::max(stored, last->second.length + (idle.at - last->second.at));
   this_round_[folder.inode] = idle;
   if (idle.length == stored) co_return stored;
-  protocol::SetXattrRequest request;
-  request.inode = folder.inode;
-  request.name = kIdleName;
-  request.value = fmt::format("{} {}", idle.mtime, std::chrono::floor<std::chrono::seconds>(idle.length).count());
+  std::string note = fmt::format("{} {}", idle.mtime, std::chrono::floor<std::chrono::seconds>(idle.length).count());
   // If the count cannot be stored, as on a full disk, this gateway still has it in memory.
-  (void)co_await tree_.in_time(tree_.filesystem().set_xattr(std::move(request)));
+  (void)co_await tree_.set_xattr(folder.inode, kIdleName, std::move(note));
   co_return idle.length;
 }
 

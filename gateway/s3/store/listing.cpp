@@ -27,8 +27,6 @@ struct Candidate {
   protocol::CommonFolders around;
 };
 
-bool has_vanished(ErrorCode code) { return code == ErrorCode::NotFound || code == ErrorCode::StaleHandle; }
-
 /// Goes through the tree depth first. With "/" behind the names of folders, that is the order of the keys.
 class KeyWalk {
  public:
@@ -48,11 +46,11 @@ class KeyWalk {
     std::string name = std::move(path.back());
     path.pop_back();
     const Result<protocol::Attributes> above = co_await tree_.find(path);
-    if (above ? !S_ISDIR(above->mode) : has_vanished(above.code())) co_return std::optional<Candidate>();
+    if (above ? !S_ISDIR(above->mode) : is_gone(above.code())) co_return std::optional<Candidate>();
     if (!above) co_return above.error();
     // The tree knows whose modes count on the way there.
     const Result<protocol::Attributes> reached = co_await tree_.find(std::move(whole));
-    if (!reached && !has_vanished(reached.code())) co_return reached.error();
+    if (!reached && !is_gone(reached.code())) co_return reached.error();
     if (!reached) co_return std::optional<Candidate>();
     MENDFS_CO_TRY(const protocol::CommonFolders around, co_await common_folders_on(std::move(path)));
     co_return co_await enter(above->inode, around, std::move(name), key);
@@ -119,7 +117,7 @@ class KeyWalk {
     if (++entered_ % kFoldersPerTurn == 0) co_await turn_for_long(tree_.loop());
     std::optional<Candidate> itself;
     const Result<protocol::Attributes> folder = co_await tree_.in_time(tree_.filesystem().lookup(above, name));
-    if (folder ? !S_ISDIR(folder->mode) : has_vanished(folder.code())) co_return itself;
+    if (folder ? !S_ISDIR(folder->mode) : is_gone(folder.code())) co_return itself;
     if (!folder) co_return folder.error();
     if (!around.check_shared(*folder)) co_return itself;
     const Result<void> allowed = co_await tree_.check(*folder, kMayRead | kMaySearch);
@@ -127,7 +125,7 @@ class KeyWalk {
       co_return fault(kAccessDenied, "the user may not read the folder " + query_.bucket + "/" + key);
     if (!allowed) co_return allowed.error();
     Result<std::shared_ptr<const SortedFolders::Names>> names = co_await folders_.names_of(*folder, begun_);
-    if (has_vanished(names.code())) co_return itself;
+    if (is_gone(names.code())) co_return itself;
     if (!names) co_return names.error();
     levels_.push_back({folder->inode, key, *names, first_in(**names, key), around});
     if (is_visitor()) levels_.back().common.enter(*folder);
@@ -160,7 +158,7 @@ Task<Result<std::optional<Listed>>> describe(Tree* tree, Records* records, Candi
   if (candidate.is_prefix) co_return listed;
   const Result<protocol::Attributes> found =
       co_await tree->in_time(tree->filesystem().lookup(candidate.folder, candidate.name));
-  if (!found && !has_vanished(found.code())) co_return found.error();
+  if (!found && !is_gone(found.code())) co_return found.error();
   const bool is_folder = listed->key.ends_with('/');
   if (!found || (is_folder ? !S_ISDIR(found->mode) : !S_ISREG(found->mode))) co_return std::optional<Listed>();
   if (!candidate.around.check_shared(*found)) co_return std::optional<Listed>();

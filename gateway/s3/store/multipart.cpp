@@ -265,10 +265,7 @@ Task<Result<void>> Multipart::make_uploads_folder(protocol::Attributes bucket) {
     const std::string acl_name(protocol::kAccessAclName);
     MENDFS_CO_TRY_VOID(co_await tree_.in_time(filesystem.remove_xattr(made.inode, acl_name)));
   }
-  protocol::SetAttributesRequest open;
-  open.inode = made.inode;
-  open.mode = mode;
-  if ((made.mode & mode) != mode) MENDFS_CO_TRY_VOID(co_await tree_.in_time(filesystem.set_attributes(open)));
+  if ((made.mode & mode) != mode) MENDFS_CO_TRY_VOID(co_await tree_.set_mode(made.inode, mode));
   co_return Result<void>{};
 }
 
@@ -302,7 +299,7 @@ Task<Result<std::string>> Multipart::begin(Key key, Record record) {
   const auto make = [&] { return make_folder(bucket.front(), id); };
   Result<protocol::Attributes> folder = co_await despite_overdrafts(tree_, &bucket, 0, make);
   for (int tries = 0; tries < kUploadTriesMax; ++tries) {
-    if (folder.code() != ErrorCode::NotFound && folder.code() != ErrorCode::StaleHandle) break;
+    if (!is_gone(folder.code())) break;
     folder = co_await despite_overdrafts(tree_, &bucket, 0, make);
   }
   if (!folder) co_return folder.error();

@@ -26,8 +26,6 @@ Error in_the_way(const Key& key, const Error& error) {
   return fault(kInvalidRequest, "objects are files: the keys \"a\" and \"a/b\" cannot both exist");
 }
 
-bool is_folder_gone(ErrorCode code) { return code == ErrorCode::NotFound || code == ErrorCode::StaleHandle; }
-
 }  // namespace
 
 std::uint64_t Object::size() const { return S_ISDIR(attributes.mode) ? 0 : attributes.size; }
@@ -110,7 +108,7 @@ Task<Result<void>> Objects::check_put(Key key) {
   for (int tries = 1;; ++tries) {
     const Result<Tree::Place> place = co_await uploads_.place_for_draft(key.path);
     if (place) co_return Result<void>{};
-    if (!is_folder_gone(place.code()) || tries == kFolderTriesMax) co_return in_the_way(key, place.error());
+    if (!is_gone(place.code()) || tries == kFolderTriesMax) co_return in_the_way(key, place.error());
   }
 }
 
@@ -159,14 +157,14 @@ Task<Result<Object>> Objects::put_folder(Key key, Body& body, NewObject wish) {
   const Records::Replace replace = must_be_new ? Records::Replace::No : Records::Replace::Yes;
   for (int tries = 0; tries < kFolderTriesMax; ++tries) {
     const Result<void> made = co_await make_directories_despite_overdrafts(tree_, key.path, kImpliedName);
-    if (!made && !is_folder_gone(made.code())) co_return in_the_way(key, made.error());
+    if (!made && !is_gone(made.code())) co_return in_the_way(key, made.error());
     Result<protocol::Attributes> folder = co_await tree_.find_open_directory(key.path);
-    if (is_folder_gone(folder.code())) continue;
+    if (is_gone(folder.code())) continue;
     if (!folder) co_return in_the_way(key, folder.error());
     object.record.content = content_of(*folder);
     const Result<void> written = co_await records_.write(folder->inode, object.record, replace);
     if (written.code() == ErrorCode::Exists) co_return fault(kPreconditionFailed, "there is such an object already");
-    if (!written && !is_folder_gone(written.code())) co_return written.error();
+    if (!written && !is_gone(written.code())) co_return written.error();
     folder = co_await tree_.find(key.path);
     if (!written || !folder || content_of(*folder) != object.record.content) continue;
     object.attributes = std::move(*folder);
@@ -197,7 +195,7 @@ Task<Result<void>> Objects::remove(Key key, Condition condition) {
     removed = co_await tree_.remove(key.path, std::move(pinned));
   }
   if (removed.code() == ErrorCode::Stale) co_return co_await why_stale(std::move(key), std::move(condition));
-  if (!removed && !is_folder_gone(removed.code())) co_return removed;
+  if (!removed && !is_gone(removed.code())) co_return removed;
   co_await remove_implied(tree_, std::move(above));
   co_return Result<void>{};
 }
@@ -216,10 +214,7 @@ Task<Result<void>> Objects::remove_folder(Path path, protocol::Attributes folder
   }
   if (!has_record(folder)) co_return Result<void>{};
   MENDFS_CO_TRY_VOID(co_await tree_.check(folder, kMayWrite));
-  protocol::SetXattrRequest mark;
-  mark.inode = folder.inode;
-  mark.name = kImpliedName;
-  MENDFS_CO_TRY_VOID(co_await tree_.in_time(tree_.filesystem().set_xattr(std::move(mark))));
+  MENDFS_CO_TRY_VOID(co_await tree_.set_xattr(folder.inode, kImpliedName, ""));
   MENDFS_CO_TRY_VOID(co_await records_.remove(folder.inode));
   // The last thing in it may have gone meanwhile.
   co_await remove_implied(tree_, std::move(path));

@@ -65,11 +65,7 @@ Task<Result<std::vector<PartSummary>>> Records::parts_of(protocol::Attributes at
 }
 
 Task<Result<void>> Records::write_parts_of(InodeNumber inode, std::vector<PartSummary> parts) {
-  protocol::SetXattrRequest request;
-  request.inode = inode;
-  request.name = kPartsName;
-  request.value = write_parts(parts);
-  co_return co_await tree_.in_time(tree_.filesystem().set_xattr(std::move(request)));
+  co_return co_await tree_.set_xattr(inode, kPartsName, write_parts(parts));
 }
 
 }  // namespace mendfs::gateway::s3

@@ -18,8 +18,6 @@ namespace {
 
 constexpr std::size_t kHistoriesAtOnce = 64;
 
-bool has_left(ErrorCode code) { return code == ErrorCode::NotFound || code == ErrorCode::StaleHandle; }
-
 /// No file has the inode 0, so this is never the ID of a version.
 std::string delete_marker_id(const protocol::TrashEntry& newest) { return fmt::format("0-{:x}", newest.id); }
 
@@ -49,7 +47,7 @@ std::vector<Listed> merged_keys(const ListPage& live, const std::set<std::string
 
 Task<Result<std::optional<protocol::Attributes>>> KeyVersions::find_current(Key key) {
   Result<protocol::Attributes> found = co_await tree_.find(std::move(key.path));
-  if (!found && !has_left(found.code())) co_return found.error();
+  if (!found && !is_gone(found.code())) co_return found.error();
   std::optional<protocol::Attributes> file;
   if (found && !key.is_folder && S_ISREG(found->mode)) file = std::move(*found);
   co_return file;
@@ -62,13 +60,13 @@ Task<Result<std::vector<KeyVersions::Old>>> KeyVersions::find_old(Key key) {
   Result<std::vector<protocol::TrashEntry>> entries = co_await tree_.versions(std::move(key.path), is_admin_);
   const ErrorCode code = entries.code();
   const bool is_in_snapshot = code == ErrorCode::ReadOnly;
-  if (has_left(code) || code == ErrorCode::IsDirectory || code == ErrorCode::NameTooLong || is_in_snapshot)
+  if (is_gone(code) || code == ErrorCode::IsDirectory || code == ErrorCode::NameTooLong || is_in_snapshot)
     co_return found;
   if (!entries) co_return entries.error();
   for (protocol::TrashEntry& entry : *entries) {
     if (!S_ISREG(entry.mode)) continue;
     Result<protocol::Attributes> file = co_await tree_.in_time(tree_.filesystem().get_attributes(entry.inode));
-    if (!file && !has_left(file.code())) co_return file.error();
+    if (!file && !is_gone(file.code())) co_return file.error();
     if (file) found.push_back({std::move(entry), std::move(*file)});
   }
   co_return found;
@@ -88,7 +86,7 @@ Task<Result<Object>> KeyVersions::open(Key key, std::optional<std::string> id) {
   const auto old = std::ranges::find_if(all, [&](const Old& one) { return content_of(one.attributes) == id; });
   if (old == all.end()) co_return no_such_version();
   Result<OpenFile> file = co_await tree_.open_version(old->entry);
-  if (!file && !has_left(file.code())) co_return file.error();
+  if (!file && !is_gone(file.code())) co_return file.error();
   if (!file || content_of(file->attributes) != id) co_return no_such_version();
   MENDFS_CO_TRY(Object object, co_await objects_.of_file(std::move(*file)));
   object.is_old = true;
@@ -133,7 +131,7 @@ KeyVersions::History KeyVersions::history_of(std::string bucket, Listed latest, 
     if (!old.entry.snapshot.empty() && !states.insert(state_of(old.attributes)).second) continue;
     if (!ids.insert(content_of(old.attributes)).second) continue;
     Result<Listed> listed = co_await describe_object(tree_, records_, latest.key, std::move(old.attributes));
-    if (!listed && !has_left(listed.code())) co_return listed.error();
+    if (!listed && !is_gone(listed.code())) co_return listed.error();
     if (listed) history.push_back({std::move(*listed), false, false});
   }
   co_return history;

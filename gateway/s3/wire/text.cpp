@@ -4,7 +4,6 @@
 #include <openssl/evp.h>
 
 #include <algorithm>
-#include <array>
 #include <ctime>
 
 #include "base/text.h"
@@ -15,14 +14,6 @@ namespace mendfs::gateway::s3 {
 namespace {
 
 constexpr const char* kStampForm = "%Y%m%dT%H%M%SZ";
-
-std::string write_second(std::int64_t second, const char* form) {
-  const std::time_t time = second;
-  std::tm parts{};
-  ::gmtime_r(&time, &parts);
-  std::array<char, 64> text{};
-  return {text.data(), std::strftime(text.data(), text.size(), form, &parts)};
-}
 
 std::optional<std::string> decode_form(std::string_view encoded) {
   std::string text(encoded);
