@@ -1,7 +1,9 @@
 // What kind of program has a session. Pure.
 #pragma once
 
+#include <array>
 #include <cstdint>
+#include <utility>
 
 namespace mendfs::answers {
 
@@ -17,9 +19,9 @@ enum class ClientKind : std::uint8_t {
 
 /// Returns the word that the status has for the kind. Scripts and the dashboard rely on these words.
 constexpr const char* kind_name(ClientKind kind) {
-  if (kind == ClientKind::Mount) return "mount";
-  if (kind == ClientKind::Gateway) return "gateway";
-  return kind == ClientKind::Migration ? "migration" : "tool";
+  constexpr std::array kNames{"tool", "mount", "gateway", "tool", "migration"};
+  static_assert(kNames.size() == std::to_underlying(ClientKind::kMax) + 1);
+  return kNames[std::to_underlying(kind)];
 }
 
 }  // namespace mendfs::answers

@@ -25,7 +25,7 @@ answers::ClientKind kind_of_session(const SessionRecord& record) {
   if (record.client_kind != ClientKind::Unstated) return record.client_kind;
   if (record.client_name.contains(":/")) return ClientKind::Mount;
   if (record.client_name.contains(":gateway on ")) return ClientKind::Gateway;
-  return record.client_name.starts_with("the metaserver, which migrates") ? ClientKind::Migration : ClientKind::Tool;
+  return record.client_name.starts_with("the metaserver, which ") ? ClientKind::Migration : ClientKind::Tool;
 }
 
 }  // namespace
