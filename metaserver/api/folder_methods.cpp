@@ -36,6 +36,12 @@ bool add_to_page(FolderReply& page, std::size_t& size, protocol::TrashEntry entr
 Error within_snapshot() { return {ErrorCode::ReadOnly, "this is in a snapshot: name the path without .snap"}; }
 Error nothing_there() { return {ErrorCode::NotFound, "there is no such file or folder in this filesystem"}; }
 
+/// The caller is most likely a `mend` before 2.0.0, whose requests have another layout.
+Error unreadable_folder_request(const Error& cause) {
+  return {cause.code,
+          "mend must be of version 2.0.0 or later; the metaserver cannot read this request: " + cause.message};
+}
+
 Result<void> check_needs(const Subject& subject, folder_op::Needs needs) {
   if (needs == folder_op::Needs::Administrator && !subject.is_admin())
     return Error{ErrorCode::AccessDenied, "only administrators may do this"};
@@ -58,7 +64,7 @@ void FolderMethods::add_to(rpc::MethodTable& methods) {
 
 Task<std::string> FolderMethods::serve(std::string packed) {
   Result<FolderRequest> request = unpack<FolderRequest>(packed);
-  if (!request.ok()) co_return protocol::pack_answer(request.error());
+  if (!request.ok()) co_return protocol::pack_answer(unreadable_folder_request(request.error()));
   const Result<FolderReply> reply = co_await answer(std::move(*request));
   co_return protocol::pack_answer(reply);
 }

@@ -238,7 +238,11 @@ TEST_CASE("garbage in every packed method is refused and changes nothing", "[rin
       CAPTURE(method, garbage.size());
       const Result<rpc::Value> answer = cluster->call_by_hand(method, {rpc::Value(rpc::Bytes{garbage})});
       REQUIRE(answer.ok());
-      CHECK(unpack<protocol::MetaReply>(answer->get<rpc::Bytes>()->bytes)->code == ErrorCode::Malformed);
+      const Result<protocol::MetaReply> reply = unpack<protocol::MetaReply>(answer->get<rpc::Bytes>()->bytes);
+      REQUIRE(reply.ok());
+      CHECK(reply->code == ErrorCode::Malformed);
+      if (method == protocol::FolderRequest::kMethod)
+        CHECK(reply->message.starts_with("mend must be of version 2.0.0 or later"));
     }
   }
   CHECK(cluster->lookup(kSessionA, "a").meta.code == ErrorCode::NotFound);
