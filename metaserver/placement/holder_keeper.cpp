@@ -123,8 +123,8 @@ Task<void> HolderKeeper::let_go(const RingState* ring) {
     if (!ring->lists->ranges_of(slot).empty() || !are_all_whole(*ring, *leading_.map.watch())) continue;
     if (is_handing_over(leading_.map.watch()->view(slot), *ring) || is_needed_(slot)) continue;
     Command::Body body = RemoveServer{.slot = slot};
-    const Result<Outcome> outcome = co_await leading_.submitter.submit(std::move(body));
-    if (!refusal_of(outcome).ok()) continue;
+    const Result<void> removed = co_await leading_.commit(std::move(body));
+    if (!removed.ok()) continue;
     leading_.env.log.info("a dataserver is empty and has left slot={} address={}", slot, ring->cluster.addresses[slot]);
     // They know it after a restore of older metadata.
     heartbeats_.call_all_now();

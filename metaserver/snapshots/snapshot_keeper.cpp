@@ -89,9 +89,9 @@ Task<Result<void>> SnapshotKeeper::remove(SnapshotRecord snapshot) {
     leading_.env.log.warn("a held snapshot is deleted, as a file allows that id={}", snapshot.id);
   }
   Command::Body body = AdvanceSnapshot{snapshot.id, SnapshotStep::Hide, snapshot.hold};
-  const Result<Outcome> hidden = co_await leading_.submitter.submit(std::move(body));
-  if (refusal_of(hidden).code() == ErrorCode::Stale) co_return Error{ErrorCode::NotFound, "it is deleted already"};
-  MENDFS_CO_TRY_VOID(refusal_of(hidden));
+  const Result<void> hidden = co_await leading_.commit(std::move(body));
+  if (hidden.code() == ErrorCode::Stale) co_return Error{ErrorCode::NotFound, "it is deleted already"};
+  if (!hidden.ok()) co_return hidden;
   job_.wake();
   co_await until_mounts_know();
   co_return Result<void>();

@@ -79,11 +79,6 @@ Task<Result<Progress>> TrashKeeper::step() {
 
 Task<Result<bool>> TrashKeeper::update_shares() { return shares_.update(leading_.loop.now()); }
 
-Task<Result<void>> TrashKeeper::drop(DropTrash command) {
-  Command::Body body = std::move(command);
-  co_return co_await leading_.commit(std::move(body));
-}
-
 /// It goes on past what is not in memory, so that all of that is loaded together.
 Result<std::vector<TrashRecord>> TrashKeeper::due_entries() {
   MENDFS_TRY(const std::vector<std::uint64_t> ids,
@@ -134,7 +129,7 @@ Task<Result<bool>> TrashKeeper::expire() {
     expired_through_ = {};
     next_pass_ = leading_.loop.now() + std::exchange(waiting_count_, 0) * kRestPerWaitingEntry;
   }
-  if (!command.ids.empty()) MENDFS_CO_TRY_VOID(co_await drop(std::move(command)));
+  if (!command.ids.empty()) MENDFS_CO_TRY_VOID(co_await leading_.commit(std::move(command)));
   co_return has_more;
 }
 
@@ -167,7 +162,7 @@ Task<Result<bool>> TrashKeeper::limit_count() {
   }
   // No more go early than there are too many.
   MENDFS_ASSERT(command.ids.size() <= totals.count - plan_.trash_count_max);
-  if (!command.ids.empty()) MENDFS_CO_TRY_VOID(co_await drop(std::move(command)));
+  if (!command.ids.empty()) MENDFS_CO_TRY_VOID(co_await leading_.commit(std::move(command)));
   limited_through_[turn.uid] = turn.after;
   co_return true;
 }
@@ -318,7 +313,7 @@ Task<Result<bool>> TrashKeeper::make_room() {
   }
   if (!command.ids.empty()) {
     if (freed_.empty()) leading_.env.log.warn("files leave the trash early, since a disk is filling up");
-    MENDFS_CO_TRY_VOID(co_await drop(std::move(command)));
+    MENDFS_CO_TRY_VOID(co_await leading_.commit(std::move(command)));
     MENDFS_ASSERT(freed_.empty() || freed_.back().at <= freed.at);
     // Writers wait as long as a purge makes progress. Dropping files that free nothing is progress only on the way
     // through a backlog. Otherwise a steady deletion of files that snapshots hold would keep writers waiting for ever.

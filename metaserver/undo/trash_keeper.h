@@ -63,7 +63,6 @@ class TrashKeeper {
   Result<SpaceWanted> space_wanted(const RingState& ring);
   std::optional<Turn> next_turn(const SpaceWanted& wanted, std::uint64_t small_kept);
   Result<bool> frees_space(const InodeRecord& file, const RingState& ring, SpaceWanted& wanted, Freed& freed);
-  Task<Result<void>> drop(DropTrash command);
 
   Leading& leading_;
   const RestoreGate& gate_;
