@@ -10,6 +10,7 @@
 #include "cli/command_line.h"
 #include "env/addresses.h"
 #include "env/posix/posix_world.h"
+#include "env/posix/system/place.h"
 #include "fuseclient/keeper/keeper.h"
 #include "fuseclient/mount.h"
 #include "fuseclient/options.h"
@@ -27,9 +28,7 @@ constexpr Duration kLookFor = std::chrono::microseconds(50);
 
 /// With the pid of the keeper, which stays.
 std::string client_name(const std::string& mountpoint) {
-  char host[256] = {};
-  if (::gethostname(host, sizeof host - 1) != 0) host[0] = '\0';
-  return fmt::format("{}:{}:{}", host, ::getppid(), mountpoint);
+  return fmt::format("{}:{}:{}", host_name(), ::getppid(), mountpoint);
 }
 
 Result<fuse::MountPlan> make_plan(const fuse::WorkerSetup& setup) {

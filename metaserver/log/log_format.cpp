@@ -2,9 +2,9 @@
 
 #include <fmt/format.h>
 
-#include <charconv>
 #include <cstring>
 
+#include "base/text.h"
 #include "block/checksum.h"
 #include "metaserver/log/log.h"
 
@@ -42,11 +42,8 @@ std::string log_segment_name(std::uint64_t number) { return fmt::format("{}{:016
 
 std::optional<std::uint64_t> parse_log_segment_name(const std::string& name) {
   if (!name.starts_with(kSegmentPrefix)) return std::nullopt;
-  std::uint64_t number = 0;
-  const char* end = name.data() + name.size();
-  const auto [rest, error] = std::from_chars(name.data() + kSegmentPrefix.size(), end, number, 16);
-  if (error != std::errc{} || rest != end || log_segment_name(number) != name) return std::nullopt;
-  return number;
+  const std::optional<std::uint64_t> number = number_of<std::uint64_t>(name.substr(kSegmentPrefix.size()), 16);
+  return number && log_segment_name(*number) == name ? number : std::nullopt;
 }
 
 std::string encode_log_segment_header(const LogSegmentHeader& header) {

@@ -4,7 +4,8 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
+
+#include "base/text.h"
 
 namespace mendfs::store {
 namespace {
@@ -27,10 +28,7 @@ std::string segment_file_name(SegmentNumber number) {
 
 std::optional<SegmentNumber> parse_segment_name(std::string_view name) {
   if (name.size() != kNumberDigits + kSuffix.size() || !name.ends_with(kSuffix)) return std::nullopt;
-  SegmentNumber number = 0;
-  const auto [end, error] = std::from_chars(name.data(), name.data() + kNumberDigits, number, 16);
-  if (error != std::errc{} || end != name.data() + kNumberDigits) return std::nullopt;
-  return number;
+  return number_of<SegmentNumber>(name.substr(0, kNumberDigits), 16);
 }
 
 Task<Result<void>> sync_names(Env& env, std::string directory) {
