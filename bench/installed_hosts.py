@@ -116,7 +116,7 @@ def measure(options: argparse.Namespace, scratch: str, clusters: dict[str, dict[
 
 def main() -> None:
     parser = argparse.ArgumentParser(usage=(__doc__ or "").strip().removeprefix("Usage: "))
-    parser.add_argument("programs", nargs="+", type=os.path.abspath)
+    parser.add_argument("programs", nargs="+", type=lambda path: os.path.abspath(path))
     parser.add_argument("--delay", type=int, default=0)
     parser.add_argument("--hard-disks", action="store_true")
     parser.add_argument("--cold", action="store_true")
