@@ -89,7 +89,8 @@ Task<Result<void>> RedisStore::wait_until_fit() {
 
 /// The name of the connection is the lock: it ends with the process.
 Task<Result<void>> RedisStore::lock() {
-  MENDFS_CO_TRY_VOID(set_client_name());
+  const redis::Command set_name{"CLIENT", "SETNAME", keys_.prefix};
+  MENDFS_CO_TRY_VOID(redis_->call(set_name));
   const Time deadline = env_.loop.now() + kRedisLockWait;
   const std::string own = fmt::format(" name={} ", keys_.prefix);
   const redis::Command list_clients{"CLIENT", "LIST"};
@@ -102,11 +103,6 @@ Task<Result<void>> RedisStore::lock() {
                                                    keys_.prefix, redis_->name())};
     co_await sleep_for(env_.loop, kRedisAskAgainAfter);
   }
-}
-
-Result<void> RedisStore::set_client_name() {
-  MENDFS_TRY_VOID(redis_->call({"CLIENT", "SETNAME", keys_.prefix}));
-  return {};
 }
 
 /// Returns false if the store has to begin empty.

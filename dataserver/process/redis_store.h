@@ -51,7 +51,6 @@ class RedisStore {
   Result<std::optional<Note>> read_note();
   Task<Result<void>> wait_until_fit();
   Task<Result<void>> lock();
-  Result<void> set_client_name();
   Result<bool> has_store(const std::optional<Note>& note, const redis::ServerFacts& facts);
   Result<void> check_room(std::uint64_t size, bool is_new);
   Result<void> take_over(const redis::ServerFacts& facts, bool is_there);

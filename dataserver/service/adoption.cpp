@@ -108,13 +108,6 @@ bool replace(T& present, const T& value) {
   return true;
 }
 
-template <class T>
-bool raise(T& present, T value) {
-  if (value <= present) return false;
-  present = value;
-  return true;
-}
-
 }  // namespace
 
 Error refusal_of_earlier_metaserver() {
@@ -195,7 +188,6 @@ HeartbeatEffects apply_heartbeat(store::Superblock& superblock, const protocol::
   HeartbeatEffects effects;
   if (!superblock.adopted) {
     adopt(superblock, request);
-    effects.adopted = true;
     effects.save = true;
   }
   effects.save |= replace(superblock.addresses, request.addresses);
@@ -213,7 +205,7 @@ HeartbeatEffects apply_heartbeat(store::Superblock& superblock, const protocol::
     effects.save |= apply_term(superblock, request, start_id, effects);
   }
   effects.save |= apply_fences(superblock, request, effects);
-  effects.save |= raise(superblock.metadata_epoch, request.epoch);
+  effects.save |= replace(superblock.metadata_epoch, std::max(superblock.metadata_epoch, request.epoch));
   // No promise rests on these, so replication::MetadataGuard says when they are saved.
   superblock.metadata_index = std::max(superblock.metadata_index, request.durable_index);
   superblock.inode_high = std::max(superblock.inode_high, request.inode_high);

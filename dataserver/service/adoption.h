@@ -56,7 +56,6 @@ bool has_left(const store::Superblock& superblock);
 
 /// What a heartbeat changed in the superblock.
 struct HeartbeatEffects {
-  bool adopted = false;                          // just now
   bool save = false;                             // before anything is answered or done
   std::vector<Range> lists_changed;              // ranges with a new list of holders
   std::vector<SessionId> fenced;                 // anew

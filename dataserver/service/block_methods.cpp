@@ -7,6 +7,7 @@
 
 #include "block/checksum.h"
 #include "block/placement.h"
+#include "protocol/control/method_adder.h"
 #include "rpc/answer.h"
 #include "rpc/arguments.h"
 
@@ -42,45 +43,40 @@ BlockMethods::BlockMethods(Env& env, store::BlockStore& store, replication::Repl
   session_.low = env_.random.next();
 }
 
-void BlockMethods::add(rpc::MethodTable& table, const char* name, const char* signature, const char* help,
-                       Reply (BlockMethods::*method)(Parameters)) {
-  table.add({name, signature, help,
-             [this, method](Parameters parameters) { return (this->*method)(std::move(parameters)); }});
-}
-
 void BlockMethods::add_methods(rpc::MethodTable& table) {
-  add(table, "file.list", "A:,A:s,A:si",
+  const auto add = protocol::method_adder(table, this);
+  add("file.list", "A:,A:s,A:si",
       "file.list([after inode [, count]]): the files of which blocks are here, each with inode and blocks, in the "
       "order of their inodes. Here and in all calls of a dataserver, the inode of a file that was migrated is its "
       "data_number, as ns.locate of the metaserver tells it.",
       &BlockMethods::list_files);
-  add(table, "block.list", "A:s,A:ss,A:ssi",
+  add("block.list", "A:s,A:ss,A:ssi",
       "block.list(inode [, first block [, count]]): the blocks of a file that are here: block, state (data, hole, "
       "lost, bad), copy, primary, version (term.count), `cut` (the number of the last truncation before the write), "
       "digest (SHA-256). Each is read and verified.",
       &BlockMethods::list_blocks);
-  add(table, "block.get", "S:ss",
+  add("block.get", "S:ss",
       "block.get(inode, block): this server's copy of a block, verified: data (base64), digest, version, state.",
       &BlockMethods::get);
-  add(table, "block.put", "S:ss6,S:ss6i,S:ss6S",
+  add("block.put", "S:ss6,S:ss6i,S:ss6S",
       "block.put(inode, block, data [, file]): writes a whole block, to all copies, and waits for them; to the block's "
       "primary only. The file's size is not changed. For a file of which nothing is here, give what ns.locate of the "
       "metaserver says of it; its start column will do where no folder has settings of its own.",
       &BlockMethods::put);
-  add(table, "block.remove", "S:ss,S:ssi,S:ssS",
+  add("block.remove", "S:ss,S:ssi,S:ssS",
       "block.remove(inode, block [, file]): writes a hole, on all copies; to the block's primary only. It reads as "
       "zeros. file: as in block.put.",
       &BlockMethods::remove);
-  add(table, "block.verify", "S:s,S:ss,S:ssi",
+  add("block.verify", "S:s,S:ss,S:ssi",
       "block.verify(inode [, first block [, count]]): reads this server's copies and compares them with their digests: "
       "good (how many), bad (which).",
       &BlockMethods::verify);
-  add(table, "block.repair", "S:ss,S:ssi,S:ssS,S:ssSi",
+  add("block.repair", "S:ss,S:ssi,S:ssS,S:ssSi",
       "block.repair(inode, block [, file [, count]]): looks at this server's copy and, if it is bad, missing or old, "
       "fetches it from another replica: repaired (how many blocks). file: as in block.put. count: of blocks in its "
       "column.",
       &BlockMethods::repair);
-  add(table, "block.corrupt", "S:sss,S:ssss",
+  add("block.corrupt", "S:sss,S:ssss",
       "block.corrupt(inode, block, mode [, seed]): really damages this server's copy, to see it repaired. mode: flip "
       "(a random byte), zero, truncate, delete, stale (an older content in its place). The same seed does the same. "
       "Says byte, old, new and what was done.",
@@ -88,14 +84,8 @@ void BlockMethods::add_methods(rpc::MethodTable& table) {
 }
 
 BlockMethods::Reply BlockMethods::list_files(Parameters parameters) {
-  std::uint64_t after = 0;
-  std::uint64_t count = kFileCountMax;
-  if (!parameters.empty()) {
-    MENDFS_CO_TRY(after, rpc::as_integer(parameters, 0, "after inode"));
-  }
-  if (parameters.size() > 1) {
-    MENDFS_CO_TRY(count, rpc::as_integer(parameters, 1, "count"));
-  }
+  MENDFS_CO_TRY(const std::uint64_t after, integer_or(parameters, 0, "after inode", 0));
+  MENDFS_CO_TRY(const std::uint64_t count, integer_or(parameters, 1, "count", kFileCountMax));
   MENDFS_CO_TRY(const std::vector<store::FileCount> files,
                 store_.list_files(after, static_cast<std::size_t>(std::min(count, kFileCountMax))));
   std::vector<answers::StoredFile> listed;
@@ -246,10 +236,7 @@ BlockMethods::Reply BlockMethods::repair(Parameters parameters) {
   MENDFS_CO_TRY(const ToldFile told, told_file(parameters, 2));
   protocol::RepairRequest request;
   MENDFS_CO_TRY(request.file, file_of(span.inode, told));
-  std::uint64_t count = 1;
-  if (parameters.size() > 3) {
-    MENDFS_CO_TRY(count, rpc::as_integer(parameters, 3, "count"));
-  }
+  MENDFS_CO_TRY(const std::uint64_t count, integer_or(parameters, 3, "count", 1));
   request.blocks.push_back({.first = span.first,
                             .step = request.file.layout.striping(),
                             .count = static_cast<std::uint32_t>(std::min<std::uint64_t>(count, UINT32_MAX))});
@@ -267,10 +254,7 @@ BlockMethods::Reply BlockMethods::corrupt(Parameters parameters) {
   MENDFS_CO_TRY(const BlockSpan span, block_of(parameters));
   MENDFS_CO_TRY(const std::string mode_name, rpc::as_text(parameters, 2, "mode"));
   MENDFS_CO_TRY(const store::DamageMode mode, damage_mode(mode_name));
-  std::uint64_t seed = env_.random.next();
-  if (parameters.size() > 3) {
-    MENDFS_CO_TRY(seed, rpc::as_integer(parameters, 3, "seed"));
-  }
+  MENDFS_CO_TRY(const std::uint64_t seed, integer_or(parameters, 3, "seed", env_.random.next()));
   MENDFS_CO_TRY(const std::vector<BlockRun> columns, columns_of(span));
   if (columns.empty()) co_return not_here(span.inode);
   MENDFS_CO_TRY(const store::Damage damage, co_await store_.damage(span.inode, columns[0], mode, seed));

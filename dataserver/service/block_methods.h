@@ -35,8 +35,6 @@ class BlockMethods {
   Reply repair(Parameters parameters);
   Reply corrupt(Parameters parameters);
 
-  void add(rpc::MethodTable& table, const char* name, const char* signature, const char* help,
-           Reply (BlockMethods::*method)(Parameters));
   /// The blocks of the span by column, as this server can be asked for them. None: it has nothing of the file.
   Result<std::vector<BlockRun>> columns_of(const BlockSpan& span);
   /// NotFound: nothing of the file is here, and the caller does not say how it is laid out.

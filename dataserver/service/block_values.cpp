@@ -39,16 +39,17 @@ BlockState state_of(RunKind kind) {
 
 }  // namespace
 
+Result<std::uint64_t> integer_or(const std::vector<rpc::Value>& parameters, std::size_t index, const char* name,
+                                 std::uint64_t fallback) {
+  if (index >= parameters.size()) return fallback;
+  return rpc::as_integer(parameters, index, name);
+}
+
 Result<BlockSpan> span_of(const std::vector<rpc::Value>& parameters) {
   BlockSpan span;
-  std::uint64_t count = kBlockCountMax;
   MENDFS_TRY(span.inode, rpc::as_integer(parameters, 0, "inode"));
-  if (parameters.size() > 1) {
-    MENDFS_TRY(span.first, rpc::as_integer(parameters, 1, "first block"));
-  }
-  if (parameters.size() > 2) {
-    MENDFS_TRY(count, rpc::as_integer(parameters, 2, "count of blocks"));
-  }
+  MENDFS_TRY(span.first, integer_or(parameters, 1, "first block", 0));
+  MENDFS_TRY(const std::uint64_t count, integer_or(parameters, 2, "count of blocks", kBlockCountMax));
   span.count = static_cast<std::uint32_t>(std::min(count, kBlockCountMax));
   if (span.first > kFileSizeMax / kBlockSizeDefault)
     return Error{ErrorCode::InvalidArgument, "no file has such a block"};

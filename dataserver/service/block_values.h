@@ -26,6 +26,9 @@ struct BlockSpan {
   std::uint32_t count = 0;
 };
 
+/// Returns `fallback` if the caller has left the parameter out.
+Result<std::uint64_t> integer_or(const std::vector<rpc::Value>& parameters, std::size_t index, const char* name,
+                                 std::uint64_t fallback);
 /// inode [, first [, count]]
 Result<BlockSpan> span_of(const std::vector<rpc::Value>& parameters);
 /// inode, block

@@ -87,13 +87,7 @@ HttpReply stopped_reply() {
   return {503, "text/plain", "taken out by node.stop: node.start takes it in again\n", Reason::TakenOut};
 }
 
-HttpReply text_reply(unsigned status, std::string body) {
-  HttpReply reply;
-  reply.status = status;
-  reply.content_type = "text/plain";
-  reply.body = std::move(body);
-  return reply;
-}
+HttpReply text_reply(unsigned status, std::string body) { return {status, "text/plain", std::move(body)}; }
 
 /// block.put and block.remove count as fault injection, because they change blocks whatever snapshots hold them.
 Result<rpc::Call> parse_allowed_call(const std::string& body, bool has_lab) {

@@ -5,9 +5,9 @@
 #include <utility>
 
 #include "answers/events.h"
+#include "dataserver/service/block_values.h"
 #include "env/future.h"
 #include "rpc/answer.h"
-#include "rpc/arguments.h"
 #include "rpc/call_counts.h"
 
 namespace mendfs::dataserver {
@@ -66,14 +66,8 @@ void EventMethods::add_methods(rpc::MethodTable& table) {
 }
 
 Task<Result<rpc::Value>> EventMethods::list(std::vector<rpc::Value> parameters) const {
-  std::uint64_t after = 0;
-  std::uint64_t count = replication::DamageLog::kCountMax;
-  if (!parameters.empty()) {
-    MENDFS_CO_TRY(after, rpc::as_integer(parameters, 0, "after number"));
-  }
-  if (parameters.size() > 1) {
-    MENDFS_CO_TRY(count, rpc::as_integer(parameters, 1, "count"));
-  }
+  MENDFS_CO_TRY(const std::uint64_t after, integer_or(parameters, 0, "after number", 0));
+  MENDFS_CO_TRY(const std::uint64_t count, integer_or(parameters, 1, "count", replication::DamageLog::kCountMax));
   std::vector<answers::DamageEvent> listed;
   const auto count_max = std::min<std::uint64_t>(count, replication::DamageLog::kCountMax);
   for (const replication::DamageEvent& event : replica_.events().after(after, count_max))

@@ -198,7 +198,17 @@ Task<Result<void>> check_whole(Folder& folder, InodeNumber base, Snapshot snapsh
                               folder.path(), snapshot.name, subject)};
 }
 
-Task<Result<Report>> send_named(Folder& folder, Wire& wire, Wishes wishes, std::string snapshot, std::string since) {
+}  // namespace
+
+Task<Result<std::vector<Report>>> run_end(Loop& loop, client::Filesystem& files, Wire& wire, Hello own) {
+  Result<std::vector<Report>> reports = co_await run_role(loop, files, wire, std::move(own));
+  if (reports.ok()) co_return reports;
+  co_return co_await wire.fail(reports.error());
+}
+
+Task<Result<Report>> send(Loop& loop, client::Filesystem& files, Wire& wire, Hello own, std::string snapshot,
+                          std::string since) {
+  MENDFS_CO_TRY(Folder folder, co_await Folder::open(loop, files, own.path, Folder::IfMissing::Fail));
   Sending sending;
   MENDFS_CO_TRY(Snapshot named, co_await folder.snapshot(std::move(snapshot)));
   MENDFS_CO_TRY(sending.snapshot, co_await trace_to_first_site(folder, std::move(named)));
@@ -212,25 +222,11 @@ Task<Result<Report>> send_named(Folder& folder, Wire& wire, Wishes wishes, std::
   }
   const InodeNumber base_top = sending.base ? sending.base->top : 0;
   MENDFS_CO_TRY_VOID(co_await check_whole(folder, base_top, sending.snapshot));
-  sending.wants_total = wishes.wants_total;
-  wire.limit(wishes.bytes_per_second);
+  sending.wants_total = own.wishes.wants_total;
+  wire.limit(own.wishes.bytes_per_second);
   MENDFS_CO_TRY(Report report, co_await send_stream(folder, wire, std::move(sending)));
   MENDFS_CO_TRY_VOID(co_await wire.end());
   co_return report;
-}
-
-}  // namespace
-
-Task<Result<std::vector<Report>>> run_end(Loop& loop, client::Filesystem& files, Wire& wire, Hello own) {
-  Result<std::vector<Report>> reports = co_await run_role(loop, files, wire, std::move(own));
-  if (reports.ok()) co_return reports;
-  co_return co_await wire.fail(reports.error());
-}
-
-Task<Result<Report>> send(Loop& loop, client::Filesystem& files, Wire& wire, Hello own, std::string snapshot,
-                          std::string since) {
-  MENDFS_CO_TRY(Folder folder, co_await Folder::open(loop, files, own.path, Folder::IfMissing::Fail));
-  co_return co_await send_named(folder, wire, own.wishes, std::move(snapshot), std::move(since));
 }
 
 Task<Result<Report>> receive(Loop& loop, client::Filesystem& files, Wire& wire, Hello own) {

@@ -41,7 +41,7 @@ TEST_CASE("a blank store becomes what the first heartbeat says", "[adoption]") {
   store::Superblock superblock;
   REQUIRE(check(superblock, heartbeat()).ok());
   const HeartbeatEffects effects = apply_heartbeat(superblock, heartbeat(), kStart);
-  CHECK((effects.adopted && effects.save));
+  CHECK(effects.save);
   CHECK(superblock.adopted);
   CHECK(superblock.cluster == kCluster);
   CHECK((superblock.ring == 1 && superblock.slot == 1 && superblock.slot_count == 3));
@@ -75,7 +75,7 @@ TEST_CASE("the same heartbeat again changes nothing", "[adoption]") {
   store::Superblock superblock = adopted();
   REQUIRE(check(superblock, heartbeat()).ok());
   const HeartbeatEffects effects = apply_heartbeat(superblock, heartbeat(), kStart);
-  CHECK_FALSE((effects.adopted || effects.save));
+  CHECK_FALSE(effects.save);
 }
 
 TEST_CASE("an adopted store refuses every other identity", "[adoption]") {
