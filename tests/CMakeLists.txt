@@ -28,6 +28,13 @@ function(mendfs_run name label)
     ENVIRONMENT "TSAN_OPTIONS=suppressions=${CMAKE_CURRENT_SOURCE_DIR}/tsan_suppressions.txt")
 endfunction()
 
+# mendfs_run_long(name label program arguments...): a test that computes for minutes. Such tests begin first, one on
+# each core, and have a low priority. So they use the time in which the tests with real servers wait.
+function(mendfs_run_long name label)
+  mendfs_run(${name} ${label} nice ${ARGN})
+  set_tests_properties(${name} PROPERTIES TIMEOUT 4000 COST 1000 RESOURCE_GROUPS long:1)
+endfunction()
+
 # mendfs_use_batches(program): its files are compiled together if those of the libraries are. CMake leaves a file with
 # COMPILE_DEFINITIONS of its own alone.
 function(mendfs_use_batches program)
@@ -115,18 +122,15 @@ mendfs_simulation(sim sim mendfs_simcluster)
 foreach(first RANGE 1 5)
   # The first part runs twice, which shows that a seed decides everything.
   math(EXPR is_once "${first} - 1")
-  mendfs_run(sim_seeds_from_${first} sim ${CMAKE_COMMAND} -E env MENDFS_FIRST_SEED=${first} MENDFS_SEEDS=40
+  mendfs_run_long(sim_seeds_from_${first} sim env MENDFS_FIRST_SEED=${first} MENDFS_SEEDS=40
     MENDFS_SEEDS_STEP=5 MENDFS_SEEDS_ONCE=${is_once} $<TARGET_FILE:sim> [seeds])
-  set_tests_properties(sim_seeds_from_${first} PROPERTIES TIMEOUT 3000)
 endforeach()
 set(others "~[seeds]")
 foreach(tag census drain goes_on hosts leaders locks lost restore scale visible way_back)
   mendfs_run(sim_${tag} sim sim [${tag}])
   string(APPEND others "~[${tag}]")
 endforeach()
-mendfs_run(sim_others sim sim ${others})
-# It takes 12 minutes on an old CPU, beside the build of the fuzzers.
-set_tests_properties(sim_others PROPERTIES TIMEOUT 3000)
+mendfs_run_long(sim_others sim $<TARGET_FILE:sim> ${others})
 
 # A gateway before such a cluster, and connections with any bytes.
 mendfs_library(simgateway sim/gateway DEPENDS mendfs_simcluster mendfs_gateway)
@@ -141,9 +145,7 @@ mendfs_run(sim_mirror sim sim_mirror)
 if(MENDFS_FUZZ)
   add_subdirectory(fuzz)
 else()
-  add_test(NAME fuzz COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/fuzz/run --runs 100000)
-  # It builds with clang first.
-  set_tests_properties(fuzz PROPERTIES LABELS fuzz TIMEOUT 3000)
+  mendfs_run_long(fuzz fuzz ${CMAKE_CURRENT_SOURCE_DIR}/fuzz/run --runs 100000)
 endif()
 
 # The programs of the next release, in bin/next, for the test of upgrades. They are only linked again.
@@ -178,15 +180,23 @@ if(TARGET metaserver AND TARGET dataserver AND TARGET fuseclient AND TARGET corr
 endif()
 
 mendfs_run(lint lint ${PROJECT_SOURCE_DIR}/scripts/lint)
-mendfs_run(lint_tidy lint ${PROJECT_SOURCE_DIR}/scripts/lint tidy)
-set_tests_properties(lint_tidy PROPERTIES TIMEOUT 3000)
+mendfs_run_long(lint_tidy lint ${PROJECT_SOURCE_DIR}/scripts/lint tidy)
 foreach(script deps lint lint_coroutines lint_links lint_words mutants sim test_summary)
   mendfs_run(scripts_${script} lint ${CMAKE_CURRENT_SOURCE_DIR}/unit/scripts/${script}_test.py)
 endforeach()
 
+# The other tests mostly wait, for leases and the like, so more of them run at a time than there are cores.
+get_property(all_tests DIRECTORY PROPERTY TESTS)
+foreach(test ${all_tests})
+  get_test_property(${test} RESOURCE_GROUPS resources)
+  if(NOT resources)
+    set_tests_properties(${test} PROPERTIES RESOURCE_GROUPS short:1)
+  endif()
+endforeach()
+
 # scripts/test --quick runs these. Together they must take no more than about two minutes on two cores, which leaves the
 # rest of five minutes for the build after a small change.
-get_property(quick_tests DIRECTORY PROPERTY TESTS)
+set(quick_tests ${all_tests})
 set(short_simulations "census|drain|gateway|leaders|locks|lost|restore|visible")
 list(FILTER quick_tests INCLUDE REGEX "^(unit_.*|lint|sim_(${short_simulations})|integration_(bytes|names|rename))$")
 set_property(TEST ${quick_tests} APPEND PROPERTY LABELS quick)
