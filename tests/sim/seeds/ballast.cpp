@@ -67,7 +67,8 @@ std::uint64_t capacity_for_blocks(Cluster& cluster, std::uint32_t copy_count) {
 /// placed before its size is known, so the few attempts of a minute may miss the last disks that could take it.
 bool has_room_for(Cluster& cluster, std::uint64_t size) {
   const Placement placement = cluster.placement();
-  const auto has_room = [&](const auto& disk) { return disk.second.free >= size + size / 4; };
+  // specification/placement.md: df "counts the last 32nd of each disk only as far as any one new file can reach it".
+  const auto has_room = [&](const auto& disk) { return disk.second.free >= size + size / 4 + disk.second.room / 32; };
   return 4 * static_cast<std::size_t>(std::ranges::count_if(placement.disks, has_room)) >= placement.disks.size();
 }
 

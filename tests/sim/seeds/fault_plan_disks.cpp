@@ -21,11 +21,12 @@ std::vector<std::string> segments_on(SimDisk& disk) {
   return names;
 }
 
-/// The next start reads this segment into the index again, and all later ones.
+/// The next start reads this segment into the index again, and all later ones. If the index is damaged, that start
+/// reads all segments.
 std::string first_replayed_on(SimProcess& process) {
   const KvStore index = std::move(process.kv().copy()[store::kIndexName]);
   const auto stored = index.durable.find(std::string(store::keys::kCheckpoint));
-  if (stored == index.durable.end()) return {};
+  if (index.failure || stored == index.durable.end()) return {};
   return store::segment_file_name(store::segment_of(unpack<store::Checkpoint>(stored->second)->position));
 }
 
