@@ -174,7 +174,8 @@ Task<Result<Progress>> SessionKeeper::step() {
   if (leading_.submitter.failure()) co_return progress;
   const Result<void> ended = co_await end_lapsed();
   if (!ended.ok()) progress.wait_for("a lapsed session cannot be fenced: " + ended.error().message);
-  recover_sizes();
+  for (const Slot slot : recover_sizes())
+    progress.wait_for(fmt::format("dataserver {} does not answer, and may know the size of a file", slot));
   co_await fit_left_open();
   co_await give_up_left_open();
   co_await delete_orphans();
@@ -338,16 +339,24 @@ Task<void> SessionKeeper::give_up_left_open() {
 
 /// The sizes of files whose writer died: after its fence, from what their holders have. Each ring goes on by itself, so
 /// a dataserver that is away delays only its own files.
-void SessionKeeper::recover_sizes() {
-  if (may_be_older_than_data(leading_)) return;
+/// Returns the dataservers that hold up a recovery because they do not answer.
+std::set<Slot> SessionKeeper::recover_sizes() {
+  if (may_be_older_than_data(leading_)) return {};
   Result<std::vector<PendingRecovery>> pending =
       leading_.names.recoveries(recovered_up_to_, page_size(kRecoveriesAtOnce));
-  if (!pending.ok() || leading_.map.watch() == nullptr) return;
+  if (!pending.ok() || leading_.map.watch() == nullptr) return {};
   recovered_up_to_ = pending->size() < page_size(kRecoveriesAtOnce) ? 0 : pending->back().inode;
   std::map<RingNumber, std::vector<PendingRecovery>> by_ring;
   for (PendingRecovery& recovery : *pending) by_ring[recovery.file.layout.ring].push_back(std::move(recovery));
-  for (auto& [number, files] : by_ring)
+  std::set<Slot> silent;
+  for (auto& [number, files] : by_ring) {
+    const Result<SharedRing> ring = leading_.map.state();
+    if (!ring.ok()) break;
+    for (const Slot slot : holders_of_file(files.front().file.layout, *(*ring)->lists))
+      if (!leading_.map.watch()->view(slot).reachable) silent.insert(slot);
     if (recovering_.insert(number).second) scope_.spawn(recover_ring(number, std::move(files)));
+  }
+  return silent;
 }
 
 Task<void> SessionKeeper::recover_ring(RingNumber number, std::vector<PendingRecovery> pending) {

@@ -73,7 +73,7 @@ class SessionKeeper {
   void keep_left_open(const LeftOpenInfo& left, std::uint64_t fence);
   Task<void> fit_left_open();
   Task<void> give_up_left_open();
-  void recover_sizes();
+  std::set<Slot> recover_sizes();
   Task<void> recover_ring(RingNumber number, std::vector<PendingRecovery> pending);
   Task<void> ask_for_sizes(std::vector<PendingRecovery> pending);
   Result<DeadWritersFile> known_of(InodeNumber inode);

@@ -71,6 +71,17 @@ TEST_CASE_METHOD(WaitingJobs, "the status says for which dataserver a fence wait
   check_that_none_waits();
 }
 
+TEST_CASE_METHOD(WaitingJobs, "the status says why the size of a dead writer's file is not recovered", "[jobs]") {
+  auto writer = mount(cluster.new_client());
+  (void)open(*writer, "base", true);
+  cluster.data(2).kill();
+  writer.reset();
+  world.run_for(40s);
+  CHECK_THAT(note_on("fencing"), Catch::Contains("dataserver 2 does not answer, and may know the size of a file"));
+  cluster.start_all();
+  check_that_none_waits();
+}
+
 TEST_CASE_METHOD(WaitingJobs, "the status says why the space of a deleted file is not freed", "[jobs]") {
   keep_trash(Duration::zero());
   cluster.data(2).kill();
