@@ -69,9 +69,9 @@ Result<StatFsReply> MountCalls::stat_fs(const StatFsRequest& request) {
   MENDFS_TRY(reply.inode_count, leading_.names.inode_count());
   MENDFS_TRY(const std::optional<Space> space, space_.measure_shown(leading_.names));
   if (space) {
-    // After a restore the trash may not give its space back.
+    // After a restore the trash may not give its space back. A repair that waits for room takes that space first.
     Space shown = *space;
-    if (!gate_.is_closed()) {
+    if (!gate_.is_closed() && holders_.waits().requests.empty()) {
       MENDFS_TRY(shown, without_trash(leading_.names, *space));
     }
     reply.free_bytes = shown.free;

@@ -7,6 +7,7 @@
 #include "metaserver/cluster/list_publisher.h"
 #include "metaserver/commit/restore_gate.h"
 #include "metaserver/placement/cluster_creator.h"
+#include "metaserver/placement/holder_keeper.h"
 #include "metaserver/placement/space_meter.h"
 #include "metaserver/sessions/lock_keeper.h"
 #include "metaserver/sessions/session_keeper.h"
@@ -18,13 +19,15 @@ namespace mendfs::metaserver {
 class MountCalls {
  public:
   MountCalls(Leading& leading, const RestoreGate& gate, Heartbeats& heartbeats, ListPublisher& lists,
-             ClusterCreator& creator, SpaceMeter& space, LockKeeper& locks, SessionKeeper& sessions)
+             ClusterCreator& creator, SpaceMeter& space, const HolderKeeper& holders, LockKeeper& locks,
+             SessionKeeper& sessions)
       : leading_(leading),
         gate_(gate),
         heartbeats_(heartbeats),
         lists_(lists),
         creator_(creator),
         space_(space),
+        holders_(holders),
         locks_(locks),
         sessions_(sessions) {}
 
@@ -42,6 +45,7 @@ class MountCalls {
   ListPublisher& lists_;
   ClusterCreator& creator_;
   SpaceMeter& space_;
+  const HolderKeeper& holders_;
   LockKeeper& locks_;
   SessionKeeper& sessions_;
 };

@@ -84,7 +84,7 @@ struct LeaderService::Parts {
         scheduler(leading, clock, snapshots),
         snapshot_space(leading, calls),
         snapshot_answers(leading, snapshots, scheduler, snapshot_space),
-        mounts(leading, gate, heartbeats, lists, creator, space, locks, sessions),
+        mounts(leading, gate, heartbeats, lists, creator, space, holders, locks, sessions),
         paths(leading),
         health(leading, gate, options.server.plan, holders, snapshot_space, rescue, options.server.is_installed),
         fs_methods(leading, held, lists, cuts, locks, sessions, delegations, truncates, redundancy, clones, moves,

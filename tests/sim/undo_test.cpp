@@ -300,6 +300,25 @@ TEST_CASE("a drain counts on the trash only after the undo window of a restore",
   CHECK(lab.trash().size() < 21);
 }
 
+TEST_CASE("df does not count the trash as free while a repair waits for room", "[undo]") {
+  const bool does_repair_wait = GENERATE(false, true);
+  Lab lab(std::vector<Cluster::Seat>(3, {.disk_size = 2U << 20}));
+  const auto used = [&] {
+    const protocol::StatFsReply space = lab.done(lab.files->statfs());
+    return space.total_bytes - space.free_bytes;
+  };
+  lab.keep_for(24h);
+  for (int i = 0; i < 21; ++i) lab.file(fmt::format("/lab/{}", i), std::string(100 << 10, 'x'));
+  if (does_repair_wait) lab.cluster.data(2).kill();
+  lab.world.run_for(15min);
+  const std::uint64_t before = used();
+  // These disks are so full that the file is purged within a second, so df is asked at once.
+  lab.remove("/lab/0");
+  const std::uint64_t after = used();
+  REQUIRE(lab.trash().size() == 1);
+  CHECK((after < before) == !does_repair_wait);
+}
+
 TEST_CASE_METHOD(SmallLab, "an entry gives way that had another name when space ran short", "[undo]") {
   protocol::LinkRequest link;
   link.inode = file("/lab/f", std::string(400 << 10, 'x'));
