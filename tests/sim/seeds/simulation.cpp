@@ -660,14 +660,15 @@ class Run {
       std::set<Slot> absent;
       for (const auto& [range, old] : before.lists()) {
         const HolderList* const list = after.find(range);
-        if (list == nullptr || list->holders.size() >= std::min<std::size_t>(old.holders.size(), old.copy_count))
-          continue;
+        if (list == nullptr) continue;
+        // A set that was being moved has a replica to spare, so it can lose one without becoming short.
+        const bool is_short = list->holders.size() < std::min<std::size_t>(old.holders.size(), old.copy_count);
         // specification/placement.md: "At the beginning of sudden load", a set that has just changed may lose a
         // replica.
         const bool is_sudden = old.number > settled_list && env.loop.now() <= sudden_until;
         for (const Slot slot : old.slots()) {
           if (list->has(slot)) continue;
-          absent.insert(slot);
+          if (is_short) absent.insert(slot);
           if (is_sudden) blockers.insert(slot);
         }
       }
