@@ -332,8 +332,10 @@ class Run {
     return journal_.files.size() >= users_.writer_count() && (!has_sharers_ || journal_.shared.inode != 0);
   }
 
+  /// A disk is full for the users as soon as it refuses one of their writes, which have up to 16 KiB.
   bool has_full_disk() {
-    return std::ranges::any_of(cluster_.placement().disks, [](const auto& disk) { return disk.second.free == 0; });
+    const auto is_full = [](const auto& disk) { return disk.second.free < (16U << 10); };
+    return std::ranges::any_of(cluster_.placement().disks, is_full);
   }
 
   bool stuck_or_done() const { return !journal_.failure.empty() || users_.done(); }
