@@ -53,13 +53,13 @@ Task<Result<QuotaUse>> use_of_name(Tree* tree, Path path) {
 Task<Result<void>> check_room_for_file(Tree& tree, protocol::Attributes directory, std::uint64_t size) {
   // Nothing is known of the disks before the dataservers' first reports.
   const auto has_room = [](const protocol::StatFsReply& space, std::uint64_t bytes) {
-    return space.total_bytes == 0 || bytes <= space.free_bytes;
+    return space.total_bytes == 0 || bytes <= space.room_max();
   };
   client::Filesystem& filesystem = tree.filesystem();
   MENDFS_CO_TRY(const protocol::StatFsReply here, co_await tree.in_time(filesystem.statfs(directory.inode)));
   if (has_room(here, size)) co_return Result<void>{};
   MENDFS_CO_TRY(const protocol::StatFsReply disks, co_await tree.in_time(filesystem.statfs()));
-  const std::string shortage = fmt::format("room for {} of these {} bytes; delete files", here.free_bytes, size);
+  const std::string shortage = fmt::format("room for {} of these {} bytes; delete files", here.room_max(), size);
   if (has_room(disks, size))
     co_return Error{ErrorCode::OverQuota, "the quota of a folder has " + shortage + ", or have it raised"};
   // Free space is told for the copies of the root folder, and a file with fewer needs less.

@@ -210,7 +210,7 @@ Task<Result<void>> Uploads::fill(const client::Opened* file, const Path* folder,
 Task<Result<void>> Uploads::check_space() {
   const Result<protocol::StatFsReply> space = co_await tree_.in_time(tree_.filesystem().statfs());
   const bool is_known = space && space->total_bytes > 0;  // not before the dataservers' first reports
-  if (is_known && space->free_bytes < kSpaceMin)
+  if (is_known && space->room_max() < kSpaceMin)
     co_return Error{ErrorCode::NoSpace, "the filesystem is full; delete files, or give its servers larger disks"};
   co_return Result<void>{};
 }

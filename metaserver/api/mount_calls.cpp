@@ -22,6 +22,7 @@ void limit_by_quota(StatFsReply& reply, const FolderRecord& folder) {
     const bool is_known = reply.total_bytes > 0;
     reply.free_bytes = is_known ? std::min(reply.free_bytes, room) : room;
     reply.withheld_bytes = room - reply.free_bytes;
+    reply.contested_bytes = std::min(reply.contested_bytes, reply.withheld_bytes);
     reply.total_bytes = folder.quota_bytes;
   }
   if (folder.quota_files != 0) {
@@ -69,12 +70,11 @@ Result<StatFsReply> MountCalls::stat_fs(const StatFsRequest& request) {
   MENDFS_TRY(reply.inode_count, leading_.names.inode_count());
   MENDFS_TRY(const std::optional<Space> space, space_.measure_shown(leading_.names));
   if (space) {
-    // After a restore the trash may not give its space back. A repair that waits for room takes that space first.
-    Space shown = *space;
-    if (!gate_.is_closed() && holders_.waits().requests.empty()) {
-      MENDFS_TRY(shown, without_trash(leading_.names, *space));
-    }
+    // After a restore the trash may not give its space back. A repair that waits for room may use that space up.
+    MENDFS_TRY(const Space purged, gate_.is_closed() ? *space : without_trash(leading_.names, *space));
+    const Space shown = holders_.waits().requests.empty() ? purged : *space;
     reply.free_bytes = shown.free;
+    reply.contested_bytes = purged.free - shown.free;
     reply.total_bytes = shown.used + shown.free;
   }
   if (request.at == 0) return reply;

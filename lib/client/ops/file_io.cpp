@@ -116,7 +116,7 @@ Task<Result<void>> FileIo::check_space(std::uint64_t size) {
   MENDFS_CO_TRY(const auto space, co_await meta_.call(protocol::StatFsRequest{}));
   // The metaserver knows nothing of the disks before the dataservers' first reports.
   const bool is_known = space.reply.total_bytes > 0;
-  if (is_known && size > space.reply.free_bytes)
+  if (is_known && size > space.reply.room_max())
     co_return Error{ErrorCode::NoSpace, "more is to be allocated than the dataservers have free"};
   co_return Result<void>{};
 }

@@ -316,7 +316,10 @@ struct StatFsReply {
   std::uint64_t inode_count = 0;
   std::uint64_t withheld_bytes = 0;               // of a quota: not used, but the disks or another quota have less room
   std::optional<std::uint64_t> free_inodes = {};  // nothing: no quota limits them
+  std::uint64_t contested_bytes = 0;              // of the trash: not shown as free, since a repair may take them
 
+  /// A write that is larger cannot succeed, so it may be refused in advance.
+  std::uint64_t room_max() const { return free_bytes + contested_bytes; }
   std::uint64_t used_bytes() const { return total_bytes - std::min(total_bytes, free_bytes + withheld_bytes); }
   template <class V>
   void fields(V& v) {
@@ -325,6 +328,7 @@ struct StatFsReply {
     v("inode_count", inode_count);
     v("withheld_bytes", withheld_bytes);
     v("free_inodes", free_inodes);
+    v.since(19, "contested_bytes", contested_bytes);
   }
 };
 struct StatFsRequest {

@@ -333,6 +333,7 @@ class Run {
   }
 
   /// A disk is full for the users as soon as it refuses one of their writes, which have up to 16 KiB.
+  /// specification/faults.md: "A write meets a full disk. The write waits 10 s in case space comes back".
   bool has_full_disk() {
     const auto is_full = [](const auto& disk) { return disk.second.free < (16U << 10); };
     return std::ranges::any_of(cluster_.placement().disks, is_full);
