@@ -104,4 +104,9 @@ constexpr bool allows_only_alphanumeric_keys(Level level) { return level < 18; }
 /// A user cannot keep the access key when the secret is replaced.
 constexpr bool refuses_own_access_key(Level level) { return level < 18; }
 
+// The rules of levels 16 to 18.
+
+/// SetRedundancy sets the ctime of its directory.
+constexpr bool sets_ctime_with_redundancy(Level level) { return level < 19; }
+
 }  // namespace mendfs::metaserver::old_logs

@@ -14,6 +14,7 @@
 #include "metaserver/namespace/records/state_keys.h"
 #include "metaserver/namespace/tables/cluster.h"
 #include "metaserver/namespace/tables/inodes.h"
+#include "metaserver/namespace/tables/old_logs.h"
 #include "metaserver/namespace/tables/operations.h"
 #include "metaserver/namespace/tables/pools.h"
 #include "metaserver/namespace/tables/ring_use.h"
@@ -338,7 +339,9 @@ Body apply_body(Context& context, const SetRedundancy& command) {
   if (command.stripe_blocks != 1) MENDFS_TRY_VOID(check_layout(layout));
   directory.attributes.inherited = command.inherited;
   MENDFS_TRY_VOID(change_layout(context.state, directory, layout));
-  touch(context, directory);
+  // The ctime stays, as that of a migrated file does. A mirror would take a new ctime for a user's change of its
+  // target.
+  (old_logs::sets_ctime_with_redundancy(context.level) ? touch : raise_inode_change)(context, directory);
   store_inode(context.state, directory);
   return done();
 }

@@ -1,6 +1,7 @@
 #include "metaserver/namespace/tables/saved.h"
 
 #include <algorithm>
+#include <optional>
 #include <set>
 #include <tuple>
 #include <utility>
@@ -18,8 +19,10 @@ namespace {
 /// Leaves out the atime, the writers and the place of the bytes. Otherwise each backup would save every inode.
 auto shown_of(const InodeRecord& record) {
   const protocol::Attributes& shown = record.attributes;
+  // A snapshot keeps the settings of a directory. Those of a file follow its bytes.
+  const auto settings = record.is_directory() ? std::optional(std::pair(shown.layout, shown.inherited)) : std::nullopt;
   return std::tuple(shown.mode & protocol::kStatBits, shown.link_count, shown.uid, shown.gid, shown.size, shown.mtime,
-                    shown.ctime, shown.content_change, record.parent);
+                    shown.ctime, shown.content_change, record.parent, settings);
 }
 
 /// Goes through what a command has changed, while the state is as before it.

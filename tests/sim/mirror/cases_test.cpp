@@ -435,6 +435,19 @@ TEST_CASE_METHOD(Sites, "an interrupted run does not go on over what people have
   CHECK(read("/copy/.snap/" + report.saved_in + unsent) == "own");
 }
 
+TEST_CASE_METHOD(Sites, "an interrupted run goes on after the target has got other copies", "[cases]") {
+  folder("/lab/sub");
+  for (int i = 0; i < 20; ++i) file("/lab/sub/" + std::to_string(i), std::string(100'000, 'n'));
+  REQUIRE(mirror({.bytes_per_second = 50'000}, 15s).code() == ErrorCode::Interrupted);
+  world.run_for(10min);
+  const std::uint32_t copies_before = done(find_path(*files, "/copy/sub")).layout.copy_count;
+  call("ns.set_redundancy", {"/copy", copies_before == 3 ? 2 : 3, 2, 0});
+  world.run_for(1min);
+  REQUIRE(done(find_path(*files, "/copy/sub")).layout.copy_count != copies_before);
+  check_arrived(mirrored().snapshot);
+  CHECK(sent < 1'900'000);
+}
+
 TEST_CASE_METHOD(Sites, "a snapshot that is passed on still says what it lacks", "[cases]") {
   file("/lab/a", "older");
   mirrored();

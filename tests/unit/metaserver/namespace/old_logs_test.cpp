@@ -156,6 +156,15 @@ TEST_CASE_METHOD(OldLog, "an old log does not migrate a file that returns from t
   CHECK(names->following_of(folder)->has_value() == !is_old);
 }
 
+TEST_CASE_METHOD(OldLog, "an old log sets the ctime of a folder that gets other copies", "[old logs]") {
+  const bool is_old = begin_at_each_level(19);
+  const InodeNumber folder = directory(kRootInode, "d");
+  const Attributes before = attributes(folder);
+  expect_applied(SetRedundancy{folder, 4096, 3, 2, {0, 1, 2, 3, 4}});
+  CHECK((attributes(folder).ctime != before.ctime) == is_old);
+  CHECK(attributes(folder).change > before.change);
+}
+
 TEST_CASE_METHOD(OldLog, "an old log restores a version under the name that it had", "[old logs]") {
   const bool is_old = begin_at_each_level(18);
   const InodeNumber inode = trashed_file(kRootInode, "f~");

@@ -115,6 +115,15 @@ TEST_CASE_METHOD(SnapshotsFixture, "snapshots by hand never take the room of a s
   for (const char* name : {"a", "b", "c"}) CHECK(apply(TakeSnapshot{kRootInode, name, true}).code == ErrorCode::Ok);
 }
 
+TEST_CASE_METHOD(SnapshotsFixture, "a snapshot keeps the settings that a folder had") {
+  const InodeNumber folder = directory(kRootInode, "d");
+  const Layout before = attributes(folder).layout;
+  take(kRootInode, "s");
+  REQUIRE(apply(SetRedundancy{folder, 8192, 4, 2, {0, 1, 2, 3, 4}}).code == ErrorCode::Ok);
+  CHECK(attributes(folder).layout != before);
+  CHECK(attributes(inode_of(in(kRootInode, "s"), "d")).layout == before);
+}
+
 TEST_CASE_METHOD(SnapshotsFixture, "a page of a snapshot does not pass over all newer names at once") {
   file(kRootInode, "old");
   take(kRootInode, "s");
