@@ -28,6 +28,22 @@ namespace {
 
 constexpr const char* kLastFile = "/written before the loss";
 
+/// Returns the former data numbers of the files that were migrated between two checkpoints. The journal sees a
+/// migration only by its reads, and a file that is empty or has only holes is migrated without a read.
+std::set<InodeNumber> find_old_copies(SimProcess& meta, const std::string& earlier, const std::string& later) {
+  const auto stores = meta.kv().copy();
+  const auto& records_after = stores.at(metaserver::checkpoint_path(later)).durable;
+  std::set<InodeNumber> numbers;
+  for (const auto& [key, value] : stores.at(metaserver::checkpoint_path(earlier)).durable) {
+    const auto value_after = records_after.find(key);
+    if (!key.starts_with(metaserver::keys::kInodeTag) || value_after == records_after.end()) continue;
+    const protocol::Attributes before = unpack<metaserver::InodeRecord>(value)->attributes;
+    const protocol::Attributes after = unpack<metaserver::InodeRecord>(value_after->second)->attributes;
+    if (after.data() > before.data() && after.layout != before.layout) numbers.insert(before.data());
+  }
+  return numbers;
+}
+
 }  // namespace
 
 bool lacks_room_for_rescue_copy(const answers::ClusterStatus& status) {
@@ -196,9 +212,11 @@ bool RestoreDrill::go_back_and_forth() {
   disturb();
   // Long enough for merges, the trash and the fences of mounts that only the old checkpoint knows.
   world_.run_for(random_.one_in(6) ? 25s : 2s);
-  const bool is_back = restore(*saved).has_value();
+  const std::optional<std::string> between = restore(*saved);
+  if (!between) return false;
   migrated_in_between_ = journal_.migrated;
-  return is_back;
+  migrated_in_between_.merge(find_old_copies(cluster_.meta(), *saved, *between));
+  return true;
 }
 
 /// specification/restore.md: "what was written in between to a file that now only a snapshot has" becomes an orphan.
