@@ -207,6 +207,16 @@ TEST_CASE("an acknowledged write that a complete holder lacks is noticed", "[inv
       cluster.step(1);
       CHECK((is_wiped ? cluster.fails(invariant::kOnEveryHolder) : cluster.is_well()));
     }
+    SECTION("it was taken off and is listed again, but has not caught up") {
+      const bool has_left = GENERATE(false, true);
+      list.holders = {{1, 0}, {0, 0}};
+      cluster.invariants.see(list);
+      list.number = 3;
+      list.holders[1].since = has_left ? 3 : 0;
+      cluster.invariants.see(list);
+      lose_power();
+      CHECK((has_left ? cluster.is_well() : cluster.fails(invariant::kOnEveryHolder)));
+    }
     SECTION("it was not") {
       lose_power();
       CHECK(cluster.fails(invariant::kOnEveryHolder));

@@ -139,6 +139,21 @@ void Invariants::check_completeness(Server& server, const ServerView& before) {
   }
 }
 
+/// A replica that left the list and comes in again must catch up, and is no source until it has. So the writes that it
+/// took before it left do not count as held. specification/faults.md: "All replicas of a block lose power before one of
+/// them has caught up."
+void Invariants::see(const HolderList& list) {
+  all_lists_[list.range].insert_or_assign(list.number, list);
+  const HolderList* const known = lists_.find(list.range);
+  for (const Holder& holder : list.holders) {
+    if (known == nullptr || holder.since <= known->number) continue;
+    for (auto& [key, share] : shares_)
+      if (key.first == list.range)
+        for (auto& [block, committed] : share.blocks) committed.holders.erase(holder.slot);
+  }
+  lists_.update(list);
+}
+
 /// One that was taken off the list counts no more.
 bool Invariants::is_with_a_holder(Range range, const Committed& committed) const {
   const HolderList* list = lists_.find(range);

@@ -122,10 +122,7 @@ class Invariants {
   std::uint64_t newest_fence() const { return newest_fence_; }
 
   /// A dataserver has heard of a list of holders.
-  void see(const HolderList& list) {
-    all_lists_[list.range].insert_or_assign(list.number, list);
-    lists_.update(list);
-  }
+  void see(const HolderList& list);
   const HolderTable& lists() const { return lists_; }
 
   /// A primary passes runs on.
