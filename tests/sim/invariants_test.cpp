@@ -207,15 +207,18 @@ TEST_CASE("an acknowledged write that a complete holder lacks is noticed", "[inv
       cluster.step(1);
       CHECK((is_wiped ? cluster.fails(invariant::kOnEveryHolder) : cluster.is_well()));
     }
-    SECTION("it was taken off and is listed again, but has not caught up") {
+    SECTION("it was taken off and is listed again, but has not caught up, which excuses no wiped disk") {
       const bool has_left = GENERATE(false, true);
+      const bool is_wiped = GENERATE(false, true);
       list.holders = {{1, 0}, {0, 0}};
       cluster.invariants.see(list);
       list.number = 3;
       list.holders[1].since = has_left ? 3 : 0;
       cluster.invariants.see(list);
+      if (is_wiped) cluster.servers[1].generation = {9, 9};
+      cluster.servers[1].term = 0;
       lose_power();
-      CHECK((has_left ? cluster.is_well() : cluster.fails(invariant::kOnEveryHolder)));
+      CHECK((has_left && !is_wiped ? cluster.is_well() : cluster.fails(invariant::kOnEveryHolder)));
     }
     SECTION("it was not") {
       lose_power();

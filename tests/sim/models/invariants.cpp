@@ -134,14 +134,15 @@ void Invariants::check_completeness(Server& server, const ServerView& before) {
       const BlockIndex last = share.blocks.rbegin()->first;
       check_copy(now.slot, key.first, key.second,
                  {first, step, static_cast<std::uint32_t>(step.count_between(first, last + 1))});
-      for (auto& [block, committed] : share.blocks) committed.holders.try_emplace(now.slot, now.position);
+      for (auto& [block, committed] : share.blocks) {
+        committed.holders.try_emplace(now.slot, now.position);
+        committed.catching_up.erase(now.slot);
+      }
     }
   }
 }
 
-/// A replica that left the list and comes in again must catch up, and is no source until it has. So the writes that it
-/// took before it left do not count as held. specification/faults.md: "All replicas of a block lose power before one of
-/// them has caught up."
+/// A replica that left the list and comes in again must catch up, and is no source until it has.
 void Invariants::see(const HolderList& list) {
   all_lists_[list.range].insert_or_assign(list.number, list);
   const HolderList* const known = lists_.find(list.range);
@@ -149,15 +150,20 @@ void Invariants::see(const HolderList& list) {
     if (known == nullptr || holder.since <= known->number) continue;
     for (auto& [key, share] : shares_)
       if (key.first == list.range)
-        for (auto& [block, committed] : share.blocks) committed.holders.erase(holder.slot);
+        for (auto& [block, committed] : share.blocks) committed.catching_up.insert(holder.slot);
   }
   lists_.update(list);
 }
 
-/// One that was taken off the list counts no more.
+/// One that was taken off the list counts no more. One that is listed again and still catches up is left out only if
+/// a power cut took an unsynced copy of the write. specification/faults.md: "All replicas of a block lose power before
+/// one of them has caught up."
 bool Invariants::is_with_a_holder(Range range, const Committed& committed) const {
   const HolderList* list = lists_.find(range);
-  const auto counts = [list](const auto& holder) { return list == nullptr || list->has(holder.first); };
+  const auto counts = [&](const auto& holder) {
+    if (!committed.lost_power.empty() && committed.catching_up.contains(holder.first)) return false;
+    return list == nullptr || list->has(holder.first);
+  };
   return std::any_of(committed.holders.begin(), committed.holders.end(), counts);
 }
 
@@ -269,7 +275,7 @@ bool Invariants::have_all_taken(Range range, std::uint64_t term, const std::map<
 
 void Invariants::commit(const protocol::FileRef& file, const std::vector<protocol::WritePart>& parts, Version version,
                         const std::map<Slot, HolderPosition>& holders) {
-  Committed committed{file.cuts.number(), version, {}, {}};
+  Committed committed{file.cuts.number(), version, {}, {}, {}};
   for (const auto& [slot, holder] : holders) {
     // Who has restarted since may have lost it.
     const auto server = servers_.find(slot);

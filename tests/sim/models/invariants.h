@@ -155,7 +155,8 @@ class Invariants {
     std::uint64_t cut = 0;
     Version version;
     std::map<Slot, store::Position> holders;
-    std::set<Slot> lost_power;  // before they had synced it
+    std::set<Slot> lost_power;   // before they had synced it
+    std::set<Slot> catching_up;  // they have left the list and are listed again
   };
   struct Share {
     Layout layout;
