@@ -286,9 +286,15 @@ class Cluster:
         return self.metaserver.rpc.ring.status()
 
     def until_writable(self):
-        """The first mount waits only 2 s for the dataservers, which sync several times before they take writes."""
-        eventually(lambda: all(slot["state"] == "up" and slot["writable"]
-                               for slot in self.leader().rpc.ring.status()["slots"]), "all dataservers take writes")
+        """The first mount waits only 2 s for the dataservers, which sync several times before they take writes.
+
+        New placement groups count as incomplete until their dataservers have reported them, and `mend status` exits
+        with 1 until then, so this also waits for those reports."""
+        def is_ready():
+            status = self.leader().rpc.ring.status()
+            return (all(slot["state"] == "up" and slot["writable"] for slot in status["slots"])
+                    and all(len(held["complete"]) == len(held["holders"]) for held in status["lists"]))
+        eventually(is_ready, "all dataservers take writes and have reported their placement groups")
 
     def holder_of(self, checkpoint):
         """It led when that was made, and may not lead any more."""
