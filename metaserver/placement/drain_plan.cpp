@@ -65,6 +65,14 @@ std::optional<std::uint64_t> space_missing(const PlanOptions& options, const Rin
   return missing;
 }
 
+bool is_awaited(const PlanOptions& options, const RingState& ring, const RingWatch& watch, Time now, Slot slot) {
+  const Trust trust(options);
+  const RingLook look(options, trust, ring, watch, now);
+  return std::ranges::any_of(ring.lists->lists(), [&](const auto& known) {
+    return known.second.has(slot) && look.wait_for_the_others(known.second, known.second.slots());
+  });
+}
+
 std::vector<SetHolders::Change> without_half_made(const RingState& ring, const RingWatch& watch,
                                                   const std::vector<Slot>& staying) {
   const Topology topology(ring);

@@ -23,9 +23,7 @@ std::optional<std::vector<Slot>> without_given_up(const RingLook& look, const Ho
   for (const Holder& holder : list.holders)
     if (look.is_given_up(holder.slot)) gone.insert(holder.slot);
   std::vector<Slot> staying = without(list.slots(), gone);
-  const bool is_enough =
-      std::any_of(staying.begin(), staying.end(), [&](Slot slot) { return look.is_behind(slot, list); });
-  if (gone.empty() || !is_enough || look.has_source(list, staying)) return std::nullopt;
+  if (gone.empty() || !look.wait_for_the_others(list, staying)) return std::nullopt;
   return staying;
 }
 

@@ -160,6 +160,10 @@ bool RingLook::has_source(const HolderList& list, const std::vector<Slot>& among
   return std::any_of(among.begin(), among.end(), [&](Slot slot) { return watch.is_source(slot, list, ring); });
 }
 
+bool RingLook::wait_for_the_others(const HolderList& list, const std::vector<Slot>& among) const {
+  return std::ranges::any_of(among, [&](Slot slot) { return is_behind(slot, list); }) && !has_source(list, among);
+}
+
 bool RingLook::is_whole(const HolderList& list) const {
   return std::all_of(list.holders.begin(), list.holders.end(), [&](const Holder& holder) {
     return watch.is_source(holder.slot, list, ring) && !muted.contains(holder.slot);

@@ -48,6 +48,8 @@ class RingLook {
   std::optional<Slot> blocker(const HolderList& list) const;
 
   bool has_source(const HolderList& list, const std::vector<Slot>& among) const;
+  /// None of `among` is complete, and one of them would be if it did not have to hear the other holders after a reboot.
+  bool wait_for_the_others(const HolderList& list, const std::vector<Slot>& among) const;
   /// All its holders are complete.
   bool is_whole(const HolderList& list) const;
   /// A holder has failed, blocks writes, or says that it is not complete.

@@ -352,6 +352,24 @@ TEST_CASE("a lost dataserver that nobody had room for is drained when there is r
   CHECK(hosts.survives_without(0));
 }
 
+TEST_CASE("a dead dataserver for which files wait after a power cut is given up, though nobody has room", "[hosts]") {
+  Hosts hosts({{0, kSmall}, {1, kSmall}, {2, kSmall}});
+  REQUIRE(hosts.fill(85).empty());
+  Cluster& cluster = hosts.cluster;
+  const bool loses_power = GENERATE(true, false);
+  cluster.retire(2);
+  if (loses_power) {
+    for (const Slot slot : {0, 1}) cluster.data(slot).power_cut();
+    for (const Slot slot : {0, 1}) cluster.start(cluster.data(slot));
+  }
+  hosts.world.run_for(20s);
+  Operator human(cluster);
+  human.drain({2});
+  hosts.world.run_for(60s);
+  CHECK(hosts.world.process("operator").log().contains("dataserver 2 cannot be emptied") == !loses_power);
+  CHECK(run(hosts.world, hosts.ballast.check(*hosts.filesystem)).empty());
+}
+
 TEST_CASE("a new leader lets the disks of a lost host go one at a time, if the others have room for all", "[hosts]") {
   const bool has_room = GENERATE(true, false);
   Hosts hosts({{0, kSmall}, {0, kSmall}, {1, kSmall}, {1, kSmall}});
