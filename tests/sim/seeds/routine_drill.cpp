@@ -315,8 +315,9 @@ Task<Result<void>> RoutineDrill::write_files() {
   MENDFS_CO_TRY(const protocol::StatFsReply space, co_await filesystem_->statfs());
   const std::uint64_t fitting = std::max(space.free_bytes / 2, free_before_outage_ / 5);
   // A file of this simulation is smaller than a stripe, so its whole size goes to one placement group. On a real disk,
-  // a stripe is a tiny part of the free space.
-  constexpr std::uint64_t kFilesMin = 16;
+  // a stripe is a tiny part of the free space. With only a few files, chance could give the fullest disk twice its
+  // share.
+  constexpr std::uint64_t kFilesMin = 64;
   constexpr std::uint64_t kBlock = 4096;
   // A disk hands placement groups to other hosts when less than a 64th of it is free. A real write is far smaller than
   // that, but a larger one would be refused before the disk counts as full.
