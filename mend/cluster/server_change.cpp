@@ -145,10 +145,12 @@ void add_server_add(CLI::App& group, Choice& choice) {
 
 void add_server_drain(CLI::App& group, Choice& choice) {
   auto change = std::make_shared<ServerChange>();
-  CLI::App& app = add_command(group, "drain",
-                              "Move all data off a dataserver, host or rack, and remove it. Files stay in use "
-                              "meanwhile. The command refuses if the other dataservers lack the space.",
-                              choice);
+  CLI::App& app =
+      add_command(group, "drain",
+                  "Move all data off a dataserver, host or rack, and remove it. Files stay in use "
+                  "meanwhile. The command refuses if the other dataservers lack the space, unless files wait for "
+                  "an offline dataserver after a reboot and keep their write minimum without it.",
+                  choice);
   app.add_option("servers", change->names, "Server IDs, addresses, hosts or racks, as \"mend status\" shows them")
       ->required()
       ->type_name("SERVER...");

@@ -436,7 +436,7 @@ class Judge {
   void judge_drains() {
     if (health_.space_missing == 0) return;
     add(Warn, "dataservers", "A drain has run out of space",
-        fmt::format("The other disks have filled since it began, and {} MiB are missing. {} `mend server drain NUMBER "
+        fmt::format("The other disks are too full, and {} MiB are missing. {} `mend server drain NUMBER "
                     "--stop` cancels the drain.",
                     health_.space_missing >> 20, how_to_make_room()));
   }

@@ -65,12 +65,19 @@ std::optional<std::uint64_t> space_missing(const PlanOptions& options, const Rin
   return missing;
 }
 
-bool is_awaited(const PlanOptions& options, const RingState& ring, const RingWatch& watch, Time now, Slot slot) {
+bool unblocks_files(const PlanOptions& options, const RingState& ring, const RingWatch& watch, Time now) {
   const Trust trust(options);
   const RingLook look(options, trust, ring, watch, now);
-  return std::ranges::any_of(ring.lists->lists(), [&](const auto& known) {
-    return known.second.has(slot) && look.wait_for_the_others(known.second, known.second.slots());
-  });
+  bool do_files_wait = false;
+  for (const auto& [range, list] : ring.lists->lists()) {
+    std::vector<Slot> staying = list.slots();
+    if (std::erase_if(staying, [&](Slot slot) { return ring.leaving.contains(slot) && !watch.view(slot).is_up; }) == 0)
+      continue;
+    if (staying.size() < list.write_min) return false;
+    if (look.topology.count_hosts(staying) < look.topology.hosts_needed(list.write_min)) return false;
+    do_files_wait = do_files_wait || look.wait_for_the_others(list, staying);
+  }
+  return do_files_wait;
 }
 
 std::vector<SetHolders::Change> without_half_made(const RingState& ring, const RingWatch& watch,

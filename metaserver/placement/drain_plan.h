@@ -15,9 +15,9 @@ namespace mendfs::metaserver {
 std::optional<std::uint64_t> space_missing(const PlanOptions& options, const RingState& ring, const RingWatch& watch,
                                            Time now, double trash_part = 0);
 
-/// Returns whether the other replicas of some placement group wait for this offline dataserver after a reboot. Those
-/// blocks cannot be read until the dataserver returns or is given up.
-bool is_awaited(const PlanOptions& options, const RingState& ring, const RingWatch& watch, Time now, Slot slot);
+/// Returns whether files wait, after a reboot, for the offline dataservers in `ring.leaving`, and all placement groups
+/// keep their write minimum, on enough hosts, without them.
+bool unblocks_files(const PlanOptions& options, const RingState& ring, const RingWatch& watch, Time now);
 
 /// Returns the changes that drop the unfinished copies which were begun for dataservers that now stay after all.
 std::vector<SetHolders::Change> without_half_made(const RingState& ring, const RingWatch& watch,

@@ -240,10 +240,8 @@ Result<void> ServerKeeper::check_space(const SetManyLeaving& command) {
   if (!missing) return {};
   // A refusal would keep files unreadable until somebody has bought a disk. Their copies are missing either way.
   const auto is_up = [&](const SetLeaving& server) { return watch.view(server.slot).is_up; };
-  const auto blocks_files = [&](const SetLeaving& server) {
-    return is_awaited(options_, ring, watch, leading_.loop.now(), server.slot);
-  };
-  if (std::ranges::none_of(command.servers, is_up) && std::ranges::any_of(command.servers, blocks_files)) return {};
+  if (std::ranges::none_of(command.servers, is_up) && unblocks_files(options_, ring, watch, leading_.loop.now()))
+    return {};
   const auto is_unheard = [&](const SetLeaving& server) { return !watch.view(server.slot).last; };
   if (std::ranges::all_of(command.servers, is_unheard) &&
       fits_without_unheard(options_, ring, watch, leading_.loop.now(), trash_part))

@@ -30,7 +30,7 @@ class ServerKeeper {
   /// The dataserver at this address, host:port, joins: new files use it from now on.
   Task<Result<Slot>> add(std::string address);
   /// Others get what these hold; then they leave. Nobody waits for one that is away now. All or none: Refused if the
-  /// others lack the space, unless all of these are offline and files wait for them (see is_awaited()).
+  /// others lack the space, unless all of these are offline and files wait for them (see unblocks_files()).
   Task<Result<void>> drain(std::vector<Slot> slots);
   /// They stay, with what they hold still. Copies that were begun in place of theirs are given up.
   Task<Result<void>> keep(std::vector<Slot> slots);

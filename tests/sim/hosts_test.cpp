@@ -353,7 +353,7 @@ TEST_CASE("a lost dataserver that nobody had room for is drained when there is r
 }
 
 TEST_CASE("a dead dataserver for which files wait after a power cut is given up, though nobody has room", "[hosts]") {
-  Hosts hosts({{0, kSmall}, {1, kSmall}, {2, kSmall}});
+  Hosts hosts({{0, kSmall}, {1, kSmall}, {2, kSmall}}, {.copy_count = 2, .write_min = 1});
   REQUIRE(hosts.fill(85).empty());
   Cluster& cluster = hosts.cluster;
   const bool loses_power = GENERATE(true, false);
@@ -368,6 +368,21 @@ TEST_CASE("a dead dataserver for which files wait after a power cut is given up,
   hosts.world.run_for(60s);
   CHECK(hosts.world.process("operator").log().contains("dataserver 2 cannot be emptied") == !loses_power);
   CHECK(run(hosts.world, hosts.ballast.check(*hosts.filesystem)).empty());
+}
+
+TEST_CASE("a dead dataserver is not given up without room if writes would then be on one host", "[hosts]") {
+  Hosts hosts({{0, kSmall}, {0, kSmall}, {1, kSmall}, {1, kSmall}}, {.copy_count = 2, .write_min = 2});
+  REQUIRE(hosts.fill(60).empty());
+  Cluster& cluster = hosts.cluster;
+  cluster.retire(3);
+  for (const Slot slot : {0, 1, 2}) cluster.data(slot).power_cut();
+  for (const Slot slot : {0, 1, 2}) cluster.start(cluster.data(slot));
+  hosts.world.run_for(20s);
+  Operator human(cluster);
+  human.drain({3});
+  hosts.world.run_for(120s);
+  CHECK(hosts.world.process("operator").log().contains("dataserver 3 cannot be emptied"));
+  CHECK(find_range_within(cluster, 0).empty());
 }
 
 TEST_CASE("a new leader lets the disks of a lost host go one at a time, if the others have room for all", "[hosts]") {
