@@ -207,6 +207,24 @@ TEST_CASE("an acknowledged write that a complete holder lacks is noticed", "[inv
       cluster.step(1);
       CHECK((is_wiped ? cluster.fails(invariant::kOnEveryHolder) : cluster.is_well()));
     }
+    SECTION("it was taken off after the other had caught up, so that the power cut excuses no later wipe") {
+      const auto complete = [&] {
+        cluster.servers[1].ranges[0].is_complete = true;
+        cluster.step(1);
+      };
+      cluster.servers[1].term = 0;
+      cluster.servers[1].ranges[0].is_complete = false;
+      lose_power();
+      cluster.hold(1, {kTerm, 2});
+      complete();
+      REQUIRE(cluster.is_well());
+      cluster.servers[1].generation = {9, 9};
+      cluster.servers[1].ranges[0].is_complete = false;
+      lose_power();
+      cluster.invariants.see(list);
+      complete();
+      CHECK(cluster.fails(invariant::kOnEveryHolder));
+    }
     SECTION("it was taken off and is listed again, but has not caught up, which excuses no wiped disk") {
       const bool has_left = GENERATE(false, true);
       const bool is_wiped = GENERATE(false, true);

@@ -137,6 +137,7 @@ void Invariants::check_completeness(Server& server, const ServerView& before) {
       for (auto& [block, committed] : share.blocks) {
         committed.holders.try_emplace(now.slot, now.position);
         committed.catching_up.erase(now.slot);
+        committed.lost_power.erase(now.slot);
       }
     }
   }
