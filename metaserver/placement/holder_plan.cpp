@@ -16,17 +16,6 @@ std::vector<Slot> without(std::vector<Slot> slots, const std::set<Slot>& gone) {
   return slots;
 }
 
-/// Nobody is complete: the others lost power, and wait for what the dead ones had. That was never synced by all, so
-/// nobody was told that it is safe. Those who stay make each other complete with what they have.
-std::optional<std::vector<Slot>> without_given_up(const RingLook& look, const HolderList& list) {
-  std::set<Slot> gone;
-  for (const Holder& holder : list.holders)
-    if (look.is_given_up(holder.slot)) gone.insert(holder.slot);
-  std::vector<Slot> staying = without(list.slots(), gone);
-  if (gone.empty() || !look.wait_for_the_others(list, staying)) return std::nullopt;
-  return staying;
-}
-
 std::vector<Slot> sources_of(const RingLook& look, const HolderList& list) {
   std::vector<Slot> sources = list.slots();
   std::erase_if(sources, [&](Slot slot) { return !look.watch.is_source(slot, list, look.ring); });
@@ -128,6 +117,30 @@ std::optional<Slot> choose_or_wait(RingLook& look, const HolderList& list, Slot 
   const std::optional<Slot> chosen = look.choose(list, leaver, purpose);
   if (!chosen) look.note_wait(list, leaver, purpose);
   return chosen;
+}
+
+/// Nobody is complete: the others lost power, and wait for what the dead ones had. That was never synced by all, so
+/// nobody was told that it is safe. Those who stay make each other complete with what they have. A primary counts
+/// replicas and not hosts, so a dead holder whose host the writes need leaves only in exchange for another one.
+std::optional<std::vector<Slot>> without_given_up(RingLook& look, const HolderList& list) {
+  std::set<Slot> gone;
+  for (const Holder& holder : list.holders)
+    if (look.is_given_up(holder.slot)) gone.insert(holder.slot);
+  if (gone.empty() || !look.wait_for_the_others(list, without(list.slots(), gone))) return std::nullopt;
+  HolderList next = list;
+  for (const Slot slot : gone) {
+    if (!look.topology.keeps_hosts(next, without(next.slots(), {slot}))) {
+      const std::optional<Slot> other = look.choose(next, slot, RingLook::Purpose::Rescue);
+      if (!other || !look.topology.keeps_hosts(next, exchanged(next, slot, *other))) {
+        look.note_wait(next, slot, RingLook::Purpose::Rescue);
+        return std::nullopt;
+      }
+      look.give(*other, list.range);
+      next.holders.push_back({.slot = *other, .since = 0});
+    }
+    std::erase_if(next.holders, [&](const Holder& holder) { return holder.slot == slot; });
+  }
+  return next.slots();
 }
 
 /// Returns a dataserver that is well, and says that it has left the list and still has its copy.

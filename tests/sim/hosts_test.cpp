@@ -385,6 +385,33 @@ TEST_CASE("a dead dataserver is not given up without room if writes would then b
   CHECK(find_range_within(cluster, 0).empty());
 }
 
+TEST_CASE("a dead dataserver for which files wait leaves no replica set on one of two hosts", "[hosts]") {
+  const std::uint32_t copies = GENERATE(2U, 3U);
+  const bool loses_room = GENERATE(false, true);
+  CAPTURE(copies, loses_room);
+  Hosts hosts({{0, kSmall}, {0, kSmall}, {1, kSmall}, {1, kSmall}}, {.copy_count = copies, .write_min = 2});
+  REQUIRE(hosts.fill(25).empty());
+  Cluster& cluster = hosts.cluster;
+  cluster.retire(3);
+  for (const Slot slot : {0, 1, 2}) cluster.data(slot).power_cut();
+  for (const Slot slot : {0, 1, 2}) cluster.start(cluster.data(slot));
+  hosts.world.run_for(5s);
+  Operator human(cluster);
+  human.drain({3});
+  hosts.world.run_for(10s);
+  REQUIRE_FALSE(hosts.world.process("operator").log().contains("dataserver 3 cannot be emptied"));
+  if (loses_room) {
+    const DiskSpace space = cluster.data(2).disk().space().value();
+    cluster.data(2).disk().set_capacity(space.total_bytes - space.free_bytes);
+  }
+  const auto is_on_one_host = [&] { return !find_range_within(cluster, 0).empty(); };
+  CHECK_FALSE(hosts.world.run_until(is_on_one_host, 120s));
+  CHECK(cluster.lists().ranges_of(3).empty() == !loses_room);
+  cluster.grow_disks();
+  CHECK(hosts.world.run_until([&] { return cluster.lists().ranges_of(3).empty() && cluster.healthy(); }, 120s));
+  CHECK(hosts.survives_without(0));
+}
+
 TEST_CASE("a new leader lets the disks of a lost host go one at a time, if the others have room for all", "[hosts]") {
   const bool has_room = GENERATE(true, false);
   Hosts hosts({{0, kSmall}, {0, kSmall}, {1, kSmall}, {1, kSmall}});
