@@ -4,7 +4,6 @@
 
 #include <vector>
 
-#include "client/base/background.h"
 #include "client/base/wait_log.h"
 #include "client/cache/forgetting.h"
 #include "client/cache/kernel_cache.h"
@@ -30,6 +29,7 @@
 #include "client/write/syncer.h"
 #include "client/write/write_rollback.h"
 #include "client/write/writer.h"
+#include "env/background.h"
 
 namespace mendfs::client {
 

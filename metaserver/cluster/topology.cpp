@@ -98,13 +98,6 @@ bool Topology::shares_host(const HolderList& list) const {
   return count_hosts(list.slots()) < std::min<std::size_t>(list.holders.size(), list.copy_count);
 }
 
-std::vector<Range> Topology::lists_sharing_a_host(const HolderTable& lists) const {
-  std::vector<Range> found;
-  for (const auto& [range, list] : lists.lists())
-    if (shares_host(list)) found.push_back(range);
-  return found;
-}
-
 Topology::Survival Topology::hosts_survived(std::uint32_t copy_count, std::uint32_t write_min) const {
   MENDFS_ASSERT(write_min >= 1 && write_min <= copy_count);
   const std::size_t used = std::min<std::size_t>(copy_count, host_count_);

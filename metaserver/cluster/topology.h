@@ -43,7 +43,6 @@ class Topology {
 
   /// Returns whether two copies share a host. An extra holder, as during a move, does not count.
   bool shares_host(const HolderList& list) const;
-  std::vector<Range> lists_sharing_a_host(const HolderTable& lists) const;
 
   /// How many hosts may fail at once, if copies lie as far apart as they can.
   struct Survival {

@@ -88,17 +88,6 @@ Task<void> Checkpoints::keep_making(Duration every) {
   }
 }
 
-Task<Result<std::string>> Checkpoints::make_detached() {
-  auto [promise, future] = make_promise<Result<std::string>>(env_.loop);
-  scope_.spawn(make_and_answer(promise));
-  co_return co_await future;
-}
-
-Task<void> Checkpoints::make_and_answer(Promise<Result<std::string>> answer) {
-  Result<std::string> made = co_await make();
-  answer.set(std::move(made));
-}
-
 Task<Result<std::string>> Checkpoints::make() {
   const Mutex::Lock turn = co_await turn_.lock();
   co_return co_await make_in_turn(std::string());
@@ -202,7 +191,7 @@ Task<Result<rpc::Value>> Checkpoints::restore(Parameters parameters) {
   dataservers.erase(std::string());
   present.dataservers.assign(dataservers.begin(), dataservers.end());
   MENDFS_CO_TRY_VOID(co_await ask_for_restore(env_.disk, name, std::move(present)));
-  scope_.spawn(start_anew(std::move(name), std::move(turn)));
+  background_.spawn(start_anew(std::move(name), std::move(turn)));
   co_return rpc::Value(std::move(saved));
 }
 

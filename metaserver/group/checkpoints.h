@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
+#include "env/background.h"
 #include "env/env.h"
-#include "env/future.h"
 #include "env/mutex.h"
 #include "metaserver/group/member.h"
 #include "metaserver/group/restore.h"
@@ -21,19 +21,23 @@ class Checkpoints {
  public:
   /// The newest `kept` stay. `on_restore`: the metaserver ends at once, and its next start restores a checkpoint.
   Checkpoints(Env& env, Member& member, std::size_t kept, std::function<void()> on_restore)
-      : env_(env), member_(member), kept_(kept), on_restore_(std::move(on_restore)), turn_(env.loop) {}
+      : env_(env),
+        member_(member),
+        kept_(kept),
+        on_restore_(std::move(on_restore)),
+        turn_(env.loop),
+        background_(env.loop) {}
 
   void add_to(rpc::MethodTable& methods);
   /// Makes a checkpoint, and returns its name. NotFound: there is nothing to copy yet. The work goes on if the caller
   /// is destroyed, because a Member that is interrupted while it saves or copies its state never saves again.
-  Task<Result<std::string>> make_detached();
+  Task<Result<std::string>> make_detached() { return background_.run(make()); }
   /// Never ends.
   Task<void> keep_making(Duration every);
 
  private:
   using Parameters = std::vector<rpc::Value>;
   Task<Result<std::string>> make();
-  Task<void> make_and_answer(Promise<Result<std::string>> answer);
   /// Requires: the caller has its turn. `needed`: stays, however old it is.
   Task<Result<std::string>> make_in_turn(std::string needed);
   Task<Result<void>> make_daily(std::string name);
@@ -56,8 +60,8 @@ class Checkpoints {
   Member& member_;
   std::size_t kept_;
   std::function<void()> on_restore_;
-  Mutex turn_;   // one checkpoint at a time is made, removed or restored
-  Scope scope_;  // last: its coroutines use all of the above
+  Mutex turn_;             // one checkpoint at a time is made, removed or restored
+  Background background_;  // last: its coroutines use all of the above
 };
 
 }  // namespace mendfs::metaserver

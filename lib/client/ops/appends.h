@@ -8,11 +8,11 @@
 #include <memory>
 #include <vector>
 
-#include "client/base/background.h"
 #include "client/ops/lock_protocol.h"
 #include "client/state/inodes.h"
 #include "client/write/reporter.h"
 #include "client/write/writer.h"
+#include "env/background.h"
 #include "env/future.h"
 #include "env/loop.h"
 #include "env/task.h"

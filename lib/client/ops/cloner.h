@@ -5,13 +5,13 @@
 #include <memory>
 #include <optional>
 
-#include "client/base/background.h"
 #include "client/base/types.h"
 #include "client/cache/kernel_cache.h"
 #include "client/cache/meta_cache.h"
 #include "client/ops/handles.h"
 #include "client/session/meta_client.h"
 #include "client/write/reporter.h"
+#include "env/background.h"
 #include "env/random.h"
 #include "env/task.h"
 #include "protocol/meta/clone.h"

@@ -5,7 +5,6 @@
 #include <memory>
 
 #include "base/buffer.h"
-#include "client/base/background.h"
 #include "client/base/types.h"
 #include "client/cache/kernel_cache.h"
 #include "client/cache/meta_cache.h"
@@ -19,6 +18,7 @@
 #include "client/write/reporter.h"
 #include "client/write/syncer.h"
 #include "client/write/writer.h"
+#include "env/background.h"
 #include "env/future.h"
 #include "env/loop.h"
 #include "env/task.h"

@@ -6,7 +6,6 @@
 #include <memory>
 #include <set>
 
-#include "client/base/background.h"
 #include "client/base/types.h"
 #include "client/cache/kernel_cache.h"
 #include "client/cache/meta_cache.h"
@@ -19,6 +18,7 @@
 #include "client/state/inodes.h"
 #include "client/write/attribute_setter.h"
 #include "client/write/reporter.h"
+#include "env/background.h"
 #include "env/loop.h"
 #include "env/task.h"
 #include "protocol/meta/meta.h"

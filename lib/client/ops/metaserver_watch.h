@@ -5,7 +5,6 @@
 #include <functional>
 #include <vector>
 
-#include "client/base/background.h"
 #include "client/cache/forgetting.h"
 #include "client/cache/meta_cache.h"
 #include "client/session/meta_client.h"
@@ -13,6 +12,7 @@
 #include "client/state/open_file.h"
 #include "client/write/reporter.h"
 #include "client/write/writer.h"
+#include "env/background.h"
 #include "env/loop.h"
 #include "env/task.h"
 

@@ -8,7 +8,6 @@
 #include <utility>
 #include <vector>
 
-#include "client/base/background.h"
 #include "client/base/types.h"
 #include "client/cache/meta_cache.h"
 #include "client/session/meta_client.h"
@@ -16,6 +15,7 @@
 #include "client/write/reporter.h"
 #include "client/write/syncer.h"
 #include "client/write/writer.h"
+#include "env/background.h"
 #include "env/task.h"
 #include "protocol/meta/changed_names.h"
 #include "protocol/meta/folder.h"

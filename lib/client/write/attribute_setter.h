@@ -4,7 +4,6 @@
 // chown and new times. If it changes mode or owner, others must see it, so the report is made at once.
 #pragma once
 
-#include "client/base/background.h"
 #include "client/base/types.h"
 #include "client/session/meta_client.h"
 #include "client/state/inodes.h"
@@ -12,6 +11,7 @@
 #include "client/state/read_times.h"
 #include "client/write/reporter.h"
 #include "client/write/writer.h"
+#include "env/background.h"
 #include "env/loop.h"
 #include "env/task.h"
 #include "protocol/meta/meta.h"

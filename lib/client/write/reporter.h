@@ -11,12 +11,12 @@
 #include <utility>
 #include <vector>
 
-#include "client/base/background.h"
 #include "client/cache/meta_cache.h"
 #include "client/session/meta_client.h"
 #include "client/state/inodes.h"
 #include "client/state/open_file.h"
 #include "client/write/writer.h"
+#include "env/background.h"
 #include "env/loop.h"
 #include "env/task.h"
 #include "protocol/meta/meta.h"

@@ -2,11 +2,11 @@
 // is longer again. Nothing of the file is sent until that is done. Loop thread only.
 #pragma once
 
-#include "client/base/background.h"
 #include "client/cache/meta_cache.h"
 #include "client/session/meta_client.h"
 #include "client/state/open_file.h"
 #include "client/write/writer.h"
+#include "env/background.h"
 #include "env/task.h"
 
 namespace mendfs::client {

@@ -20,12 +20,19 @@ RingState ring_on(const std::vector<Location>& locations) {
   return ring;
 }
 
+std::vector<Range> ranges_sharing_a_host(const RingState& ring) {
+  std::vector<Range> found;
+  for (const auto& [range, list] : ring.lists->lists())
+    if (Topology(ring).shares_host(list)) found.push_back(range);
+  return found;
+}
+
 }  // namespace
 
 TEST_CASE("hosts are told apart by name and machine id", "[topology]") {
   RingState ring = ring_on({{"a", "1"}, {"a", "1"}, {"a", "2"}, {"b", "2"}});
   CHECK(Topology(ring).host_count() == 3);
-  CHECK(Topology(ring).lists_sharing_a_host(*ring.lists) == std::vector{Range{0}});
+  CHECK(ranges_sharing_a_host(ring) == std::vector{Range{0}});
   ring.leaving[3] = {};
   CHECK(Topology(ring).host_count() == 2);
   CHECK(Topology(ring).hosts_needed(3) == 2);
@@ -34,7 +41,7 @@ TEST_CASE("hosts are told apart by name and machine id", "[topology]") {
 TEST_CASE("a host that is not known yet is shared with nobody, and is no further host", "[topology]") {
   const RingState ring = ring_on({{}, {}, {"a"}});
   CHECK(Topology(ring).host_count() == 1);
-  CHECK(Topology(ring).lists_sharing_a_host(*ring.lists).empty());
+  CHECK(ranges_sharing_a_host(ring).empty());
 }
 
 TEST_CASE("what a setting survives depends on the number of hosts", "[topology]") {

@@ -159,7 +159,11 @@ class ClusterModel {
   }
   const HolderTable& lists() const { return lists_; }
   const RepairWaits& waits() const { return holder_plan_.waits(); }
-  std::size_t count_sharing_a_host() const { return Topology(ring).lists_sharing_a_host(lists_).size(); }
+  std::size_t count_sharing_a_host() const {
+    const Topology topology(ring);
+    const auto shares_host = [&](const auto& known) { return topology.shares_host(known.second); };
+    return static_cast<std::size_t>(std::ranges::count_if(lists_.lists(), shares_host));
+  }
   std::size_t most_ranges_of_a_server() const {
     return std::ranges::max(servers, {}, [](const Server& server) { return server.complete.size(); }).complete.size();
   }

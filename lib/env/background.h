@@ -9,7 +9,7 @@
 #include "env/loop.h"
 #include "env/task.h"
 
-namespace mendfs::client {
+namespace mendfs {
 
 class Background {
  public:
@@ -35,4 +35,4 @@ class Background {
   Scope scope_;
 };
 
-}  // namespace mendfs::client
+}  // namespace mendfs
