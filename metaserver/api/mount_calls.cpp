@@ -1,6 +1,7 @@
 #include "metaserver/api/mount_calls.h"
 
 #include <algorithm>
+#include <numeric>
 #include <optional>
 #include <utility>
 
@@ -72,7 +73,11 @@ Result<StatFsReply> MountCalls::stat_fs(const StatFsRequest& request) {
   if (space) {
     // After a restore the trash may not give its space back. A repair that waits for room may use that space up.
     MENDFS_TRY(const Space purged, gate_.is_closed() ? *space : without_trash(leading_.names, *space));
-    const Space shown = holders_.waits().requests.empty() ? purged : *space;
+    Space shown = holders_.waits().requests.empty() ? purged : *space;
+    // The fullest disk may have little of the trash, and nothing evens out the disks while a replica is missing.
+    MENDFS_TRY(const SharedRing ring, leading_.map.state());
+    if (lacks_a_replica(*ring->lists))
+      shown = {.used = std::midpoint(shown.used, space->used), .free = std::midpoint(shown.free, space->free)};
     reply.free_bytes = shown.free;
     reply.contested_bytes = purged.free - shown.free;
     reply.total_bytes = shown.used + shown.free;
