@@ -33,6 +33,11 @@ DiskUse::DiskUse(const RingState& ring, const RingWatch& watch) : servers_(ring.
 
 void DiskUse::measure_ranges(const RingState& ring, const RingWatch& watch) {
   range_bytes_.reserve(ring.lists->lists().size());
+  std::set<Range> nearly_whole;  // on a replica that answers, and lacks only its last writes
+  for (Slot slot = 0; slot < servers_.size(); ++slot)
+    if (const SlotView& view = watch.view(slot); view.reachable && view.last)
+      for (const protocol::RangeProgress& held : view.last->ranges)
+        if (held.behind) nearly_whole.insert(held.range);
   for (Slot slot = 0; slot < servers_.size(); ++slot) {
     const auto& last = watch.view(slot).last;
     if (!last) continue;
@@ -40,7 +45,8 @@ void DiskUse::measure_ranges(const RingState& ring, const RingWatch& watch) {
       const HolderList* const list = ring.lists->find(held.range);
       if (list == nullptr || !list->has(slot)) continue;
       // One that is away still counts the files that were deleted since.
-      if (!watch.view(slot).reachable && watch.has_complete_holder(held.range, ring)) continue;
+      const bool is_away = !watch.view(slot).reachable;
+      if (is_away && (nearly_whole.contains(held.range) || watch.has_complete_holder(held.range, ring))) continue;
       double& most = range_bytes_[held.range];
       most = std::max(most, static_cast<double>(held.bytes));
     }

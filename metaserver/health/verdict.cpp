@@ -286,7 +286,10 @@ class Judge {
     if (std::ranges::any_of(health_.dataservers, [this](const Health::Dataserver& one) { return is_full(one); }))
       meanwhile = "Files stay readable without it.";
     if (writes_wait) meanwhile = "Files stay readable. Writes to its blocks wait until then.";
-    if (reads_wait) meanwhile = "Until then, some files cannot be read: no running dataserver has their blocks.";
+    if (reads_wait)
+      meanwhile =
+          "Until then, some files cannot be read. If it is dead for good and all hosts were off, they are intact: see "
+          "\"If a host does not come back\" in shutdown.md.";
     const Finding::Level level = reads_wait || writes_wait ? Bad : Warn;
     const bool is_whole_host = slots_on_.size() > 1 && !server.host.empty() && slots_on_.at(server.host) == absent &&
                                !has_live_metaserver(server);

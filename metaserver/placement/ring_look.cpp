@@ -292,27 +292,32 @@ std::optional<Slot> RingLook::choose(const HolderList& list, Slot leaver, Purpos
 }
 
 void RingLook::note_wait(const HolderList& list, Slot leaver, Purpose purpose) {
-  std::optional<std::pair<Slot, RoomWanted>> nearest;
+  std::vector<std::pair<Slot, RoomWanted>> wanted;
   bool is_at_limit = false;
   for (Slot slot = 0; slot < servers_.size(); ++slot) {
     if (list.has(slot) || !is_well(slot)) continue;
     const RoomWanted room = room_for(list, leaver, slot, purpose);
-    const double lack = disks.lack(slot, room);
     if (is_stopgap(list, leaver, slot, purpose)) {
-      is_at_limit = is_at_limit || lack > 0;
+      is_at_limit = is_at_limit || disks.lack(slot, room) > 0;
     } else if (topology.keeps_hosts(list, exchanged(list, leaver, slot))) {
-      if (lack <= 0) return;  // the dataserver is only busy
-      if (!nearest || lack < disks.lack(nearest->first, nearest->second)) nearest = {slot, room};
+      if (disks.lack(slot, room) <= 0) return;  // the dataserver is only busy
+      wanted.emplace_back(slot, room);
     }
   }
   waits.is_at_limit = waits.is_at_limit || is_at_limit;
-  if (!nearest) return;
-  // Each dataserver is asked for its smallest copy only, so that the trash is purged one copy at a time.
-  const auto known = waits.requests.find(nearest->first);
-  if (known == waits.requests.end())
-    waits.requests.insert(*nearest);
-  else if (disks.lack(known->first, nearest->second) < disks.lack(known->first, known->second))
-    known->second = nearest->second;
+  if (wanted.empty()) return;
+  // Files wait for a rescue, and the dataserver that lacks least may have nothing in the trash. So all are asked then.
+  const auto lack_of = [this](const auto& one) { return disks.lack(one.first, one.second); };
+  if (purpose != Purpose::Rescue) wanted = {std::ranges::min(wanted, {}, lack_of)};
+  for (const auto& one : wanted) {
+    if (purpose == Purpose::Rescue || ring.leaving.contains(leaver)) waits.targets.emplace(list.range, one.first);
+    // Each dataserver is asked for its smallest copy only, so that the trash is purged one copy at a time.
+    const auto known = waits.requests.find(one.first);
+    if (known == waits.requests.end())
+      waits.requests.insert(one);
+    else if (lack_of(one) < lack_of(*known))
+      known->second = one.second;
+  }
 }
 
 /// The copies still survive the loss of a host. The answer must not change because the new copy takes space, or that

@@ -49,12 +49,12 @@ double room_in_pool(const PoolRecord& pool, const HolderTable& lists, const Disk
   return fill_rings(all, room).sum;
 }
 
+}  // namespace
+
 bool lacks_a_replica(const HolderTable& lists) {
   return std::ranges::any_of(lists.lists(),
                              [](const auto& known) { return known.second.holders.size() < known.second.copy_count; });
 }
-
-}  // namespace
 
 std::optional<Space> shown_space(const RingState& ring, const DiskUse& disks, const std::vector<PoolRecord>& pools) {
   const Topology topology(ring);

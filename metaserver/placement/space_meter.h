@@ -11,6 +11,8 @@
 
 namespace mendfs::metaserver {
 
+bool lacks_a_replica(const HolderTable& lists);
+
 /// As DiskUse::space(), but without the free space that writes cannot be relied on to reach. Moves and new rings even
 /// out the disks only until these are nearly full. The last part of each disk therefore counts only as far as any one
 /// new file can fill it. On disks that fill evenly, that is all of it. While a replica is missing, only the space that

@@ -100,7 +100,8 @@ void SpaceWanted::expect(Slot slot, double bytes) {
   if (found->second <= 0) lacking_.erase(found);
 }
 
-SpaceWanted::Bytes SpaceWanted::taken_by(const Layout& layout, std::uint64_t size, const HolderTable& lists) {
+SpaceWanted::Bytes SpaceWanted::taken_by(const Layout& layout, std::uint64_t size, const HolderTable& lists,
+                                         const std::multimap<Range, Slot>& targets) {
   Bytes taken;
   const std::uint64_t blocks = (size + layout.block_size - 1) / layout.block_size;
   for (const BlockIndex first : column_starts(0, blocks, layout)) {
@@ -109,6 +110,8 @@ SpaceWanted::Bytes SpaceWanted::taken_by(const Layout& layout, std::uint64_t siz
     const std::uint64_t count = layout.striping().count_between(first, blocks);
     const std::uint64_t bytes = std::min(size, count * layout.block_size) + count * sizeof(Digest);
     for (const Holder& holder : list->holders) taken[holder.slot] += static_cast<double>(bytes);
+    for (auto [to, end] = targets.equal_range(list->range); to != end; ++to)
+      taken[to->second] += static_cast<double>(bytes);
   }
   return taken;
 }

@@ -42,8 +42,9 @@ class SpaceWanted {
   /// Notes that so many bytes will soon be free on this dataserver.
   void expect(Slot slot, double bytes);
 
-  /// Returns the space that the copies of a file take, if it has no holes.
-  static Bytes taken_by(const Layout& layout, std::uint64_t size, const HolderTable& lists);
+  /// Returns the space that the copies of a file take, or are to take on `targets`, if it has no holes.
+  static Bytes taken_by(const Layout& layout, std::uint64_t size, const HolderTable& lists,
+                        const std::multimap<Range, Slot>& targets);
 
  private:
   Bytes lacking_;

@@ -2,6 +2,7 @@
 #include <sys/stat.h>
 
 #include <catch2/catch.hpp>
+#include <ranges>
 
 #include "block/placement.h"
 #include "tests/sim/cluster/by_path.h"
@@ -410,6 +411,57 @@ TEST_CASE("a dead dataserver for which files wait leaves no replica set on one o
   cluster.grow_disks();
   CHECK(hosts.world.run_until([&] { return cluster.lists().ranges_of(3).empty() && cluster.healthy(); }, 120s));
   CHECK(hosts.survives_without(0));
+}
+
+TEST_CASE("the files that wait for a dead dataserver get the room that its deleted files would take", "[hosts]") {
+  Hosts hosts({{0, 2 * kSmall}, {0, 2 * kSmall}, {1, 2 * kSmall}, {1, 2 * kSmall}});
+  Cluster& cluster = hosts.cluster;
+  client::Filesystem& files = *hosts.filesystem;
+  REQUIRE(run(hosts.world, files.ask_folder(folder_request(folder_op::Set{{.trash = Duration(24h).count()}}))).ok());
+  // Each file has one block, so it has a copy on either dataserver 2 or dataserver 3.
+  Operator human(cluster);
+  human.set_redundancy(2, 16U << 10);
+  REQUIRE(hosts.world.run_until([&] { return !human.is_busy(); }, 120s));
+  std::vector<std::string> on_dead_disk;
+  for (int i = 0; cluster.placement().disks.at(2).used < 1100U << 10; ++i) {
+    const std::string path = "/" + std::to_string(i);
+    REQUIRE(run(hosts.world, make_path(files, path, S_IFREG | 0644, std::string(16U << 10, 'x'))).ok());
+    const Layout layout = run(hosts.world, find_path(files, path))->layout;
+    if (cluster.lists().find(range_of(0, layout))->has(3)) on_dead_disk.push_back(path);
+    hosts.world.run_for(100ms);
+  }
+  const std::string kept = std::exchange(on_dead_disk.back(), on_dead_disk.front());
+  for (const std::string& path : on_dead_disk | std::views::drop(1))
+    REQUIRE(run(hosts.world, remove_path(files, path)).ok());
+  hosts.world.run_for(10s);
+  cluster.retire(3);
+  for (const Slot slot : {0, 1, 2}) cluster.data(slot).power_cut();
+  for (const Slot slot : {0, 1, 2}) cluster.start(cluster.data(slot));
+  hosts.world.run_for(5s);
+  human.drain({3});
+  hosts.world.run_for(10s);
+  REQUIRE_FALSE(hosts.world.process("operator").log().contains("dataserver 3 cannot be emptied"));
+  // The other disk of that host has nothing in the trash, and now has room only for the file that is left.
+  SimDisk& target = cluster.data(2).disk();
+  const Placement::Disk room = cluster.placement().disks.at(2);
+  target.set_capacity(target.capacity() - room.free + room.room / 32 + (32U << 10));
+  REQUIRE(hosts.world.run_until([&] { return cluster.lists().ranges_of(3).empty(); }, 180s));
+  const InodeNumber inode = run(hosts.world, find_path(files, kept))->inode;
+  CHECK((run(hosts.world, content_of_inode(files, inode)).value() == std::string(16U << 10, 'x')));
+}
+
+TEST_CASE("df counts half of the trash as free while a replica is missing", "[hosts]") {
+  constexpr std::uint64_t kDeleted = 400 << 10;
+  Hosts hosts({{0, 8 * kSmall}, {1, 8 * kSmall}, {2, 8 * kSmall}}, {.copy_count = 3, .write_min = 2});
+  client::Filesystem& files = *hosts.filesystem;
+  REQUIRE(run(hosts.world, files.ask_folder(folder_request(folder_op::Set{{.trash = Duration(24h).count()}}))).ok());
+  REQUIRE(run(hosts.world, make_path(files, "/deleted", S_IFREG | 0644, std::string(kDeleted, 'x'))).ok());
+  REQUIRE(run(hosts.world, remove_path(files, "/deleted")).ok());
+  hosts.world.run_for(5s);
+  CHECK(run(hosts.world, files.statfs())->contested_bytes == 0);
+  hosts.cluster.data(2).kill();
+  hosts.world.run_for(10s);
+  CHECK(run(hosts.world, files.statfs())->contested_bytes == Approx(kDeleted / 2.0).epsilon(0.05));
 }
 
 TEST_CASE("a new leader lets the disks of a lost host go one at a time, if the others have room for all", "[hosts]") {
