@@ -26,6 +26,7 @@ struct Space {
 struct RoomWanted {
   double bytes = 0;
   double part_kept = 0;
+  std::optional<Range> range = {};  // the copy of this range takes the bytes, so it shrinks with the range
 };
 using RoomRequests = std::multimap<Slot, RoomWanted>;
 

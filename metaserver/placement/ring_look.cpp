@@ -233,7 +233,7 @@ bool RingLook::is_stopgap(const HolderList& list, Slot leaver, Slot taker, Purpo
 }
 
 RoomWanted RingLook::room_for(const HolderList& list, Slot leaver, Slot taker, Purpose purpose) const {
-  RoomWanted room{.bytes = disks.bytes(list.range), .part_kept = kPartKept};
+  RoomWanted room{.bytes = disks.bytes(list.range), .part_kept = kPartKept, .range = list.range};
   if (is_stopgap(list, leaver, taker, purpose)) {
     // A second working copy survives the loss of a disk, which is worth more of the space than a third one.
     room.part_kept = working_holders(list).size() > 1
@@ -292,32 +292,29 @@ std::optional<Slot> RingLook::choose(const HolderList& list, Slot leaver, Purpos
 }
 
 void RingLook::note_wait(const HolderList& list, Slot leaver, Purpose purpose) {
-  std::vector<std::pair<Slot, RoomWanted>> wanted;
+  std::optional<std::pair<Slot, RoomWanted>> nearest;
   bool is_at_limit = false;
   for (Slot slot = 0; slot < servers_.size(); ++slot) {
-    if (list.has(slot) || !is_well(slot)) continue;
+    const bool may_be_rebooting = !ring.cluster.addresses[slot].empty() && !ring.leaving.contains(slot) &&
+                                  now < watch.view(slot).since + options_.replace_after;
+    if (list.has(slot) || (!is_well(slot) && !may_be_rebooting)) continue;
     const RoomWanted room = room_for(list, leaver, slot, purpose);
+    const double lack = disks.lack(slot, room);
     if (is_stopgap(list, leaver, slot, purpose)) {
-      is_at_limit = is_at_limit || disks.lack(slot, room) > 0;
+      is_at_limit = is_at_limit || (is_well(slot) && lack > 0);
     } else if (topology.keeps_hosts(list, exchanged(list, leaver, slot))) {
-      if (disks.lack(slot, room) <= 0) return;  // the dataserver is only busy
-      wanted.emplace_back(slot, room);
+      if (lack <= 0) return;  // the dataserver is only busy, or about to be back
+      if (is_well(slot) && (!nearest || lack < disks.lack(nearest->first, nearest->second))) nearest = {slot, room};
     }
   }
   waits.is_at_limit = waits.is_at_limit || is_at_limit;
-  if (wanted.empty()) return;
-  // Files wait for a rescue, and the dataserver that lacks least may have nothing in the trash. So all are asked then.
-  const auto lack_of = [this](const auto& one) { return disks.lack(one.first, one.second); };
-  if (purpose != Purpose::Rescue) wanted = {std::ranges::min(wanted, {}, lack_of)};
-  for (const auto& one : wanted) {
-    if (purpose == Purpose::Rescue || ring.leaving.contains(leaver)) waits.targets.emplace(list.range, one.first);
-    // Each dataserver is asked for its smallest copy only, so that the trash is purged one copy at a time.
-    const auto known = waits.requests.find(one.first);
-    if (known == waits.requests.end())
-      waits.requests.insert(one);
-    else if (lack_of(one) < lack_of(*known))
-      known->second = one.second;
-  }
+  if (!nearest) return;
+  // Each dataserver is asked for its smallest copy only, so that the trash is purged one copy at a time.
+  const auto known = waits.requests.find(nearest->first);
+  if (known == waits.requests.end())
+    waits.requests.insert(*nearest);
+  else if (disks.lack(known->first, nearest->second) < disks.lack(known->first, known->second))
+    known->second = nearest->second;
 }
 
 /// The copies still survive the loss of a host. The answer must not change because the new copy takes space, or that

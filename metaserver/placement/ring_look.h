@@ -19,8 +19,6 @@ std::vector<Slot> exchanged(const HolderList& list, Slot leaver, Slot taker);
 
 /// Why copies that are due cannot begin.
 struct RepairWaits {
-  /// The ranges that a drain or a rescue is to copy, and where to. A purge of their own files makes them fit too.
-  std::multimap<Range, Slot> targets;
   RoomRequests requests;     // of repairs and drains that are worth a purge of the trash
   bool is_at_limit = false;  // a stopgap (see RingLook::is_stopgap()) would fill a disk beyond 80 %
 };

@@ -47,18 +47,18 @@ double lack_of_writes(const DiskUse& use, Slot slot, double dead, double written
   return lack;
 }
 
-/// Returns what the waiting copies lack on the dataserver, or 0. A copy counts only if the trash can make it fit.
-double lack_of_copies(const DiskUse& use, Slot slot, double dead, const SpaceWanted::Demand& demand) {
+/// Returns the most that a waiting copy lacks, or 0, and its range. A copy counts only if the trash can make it fit.
+auto lack_of_copies(const DiskUse& use, Slot slot, double dead, const SpaceWanted::Demand& demand) {
   // On a large disk, compaction needs hours to free what an earlier purge has left as dead bytes. Unless those count
   // as free, the same lack is purged again and again.
   const double size = use.size(slot);
   const double free_soon = std::min(use.free_now(slot) + dead - size * kDeadPartLeft, size * kCompactedToPart);
   const double coming = std::max(free_soon - use.free(slot), 0.0);
-  double most = 0;
+  std::pair<double, std::optional<Range>> most;
   for (auto [request, end] = demand.requests.equal_range(slot); request != end; ++request) {
     const double lack = use.lack(slot, request->second) - coming;
     const double in_trash = (use.used(slot) + request->second.bytes) * demand.trash_part * kTrashUnevenness;
-    if (lack <= in_trash) most = std::max(most, lack);
+    if (lack <= in_trash && lack > most.first) most = {lack, request->second.range};
   }
   return most;
 }
@@ -75,9 +75,11 @@ SpaceWanted::SpaceWanted(const DiskUse& use, const RingWatch& watch, const Deman
     if (const auto stuck = demand.stuck.find(slot); stuck != demand.stuck.end())
       dead -= std::max(stuck->second - use.size(slot) * kDeadPartLeft, 0.0);
     const auto written = demand.written.find(slot);
-    const double lack = std::max(
-        lack_of_writes(use, slot, dead, written == demand.written.end() ? 0 : written->second, demand.largest_write),
-        lack_of_copies(use, slot, dead, demand));
+    const double for_writes =
+        lack_of_writes(use, slot, dead, written == demand.written.end() ? 0 : written->second, demand.largest_write);
+    const auto [for_copy, range] = lack_of_copies(use, slot, dead, demand);
+    if (range) waiting_copies_[*range] = slot;
+    const double lack = std::max(for_writes, for_copy);
     if (use.free(slot) < std::max(kFullBelowBytes, writable_min(use.size(slot), demand.largest_write)))
       full_.insert(slot);
     if (lack <= 0) continue;
@@ -100,8 +102,7 @@ void SpaceWanted::expect(Slot slot, double bytes) {
   if (found->second <= 0) lacking_.erase(found);
 }
 
-SpaceWanted::Bytes SpaceWanted::taken_by(const Layout& layout, std::uint64_t size, const HolderTable& lists,
-                                         const std::multimap<Range, Slot>& targets) {
+SpaceWanted::Bytes SpaceWanted::taken_by(const Layout& layout, std::uint64_t size, const HolderTable& lists) const {
   Bytes taken;
   const std::uint64_t blocks = (size + layout.block_size - 1) / layout.block_size;
   for (const BlockIndex first : column_starts(0, blocks, layout)) {
@@ -110,8 +111,7 @@ SpaceWanted::Bytes SpaceWanted::taken_by(const Layout& layout, std::uint64_t siz
     const std::uint64_t count = layout.striping().count_between(first, blocks);
     const std::uint64_t bytes = std::min(size, count * layout.block_size) + count * sizeof(Digest);
     for (const Holder& holder : list->holders) taken[holder.slot] += static_cast<double>(bytes);
-    for (auto [to, end] = targets.equal_range(list->range); to != end; ++to)
-      taken[to->second] += static_cast<double>(bytes);
+    if (waiting_copies_.contains(list->range)) taken[waiting_copies_.at(list->range)] += static_cast<double>(bytes);
   }
   return taken;
 }

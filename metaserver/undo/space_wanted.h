@@ -42,14 +42,14 @@ class SpaceWanted {
   /// Notes that so many bytes will soon be free on this dataserver.
   void expect(Slot slot, double bytes);
 
-  /// Returns the space that the copies of a file take, or are to take on `targets`, if it has no holes.
-  static Bytes taken_by(const Layout& layout, std::uint64_t size, const HolderTable& lists,
-                        const std::multimap<Range, Slot>& targets);
+  /// Returns the space that the copies of a file take if it has no holes, including the copies that wait for room.
+  Bytes taken_by(const Layout& layout, std::uint64_t size, const HolderTable& lists) const;
 
  private:
   Bytes lacking_;
   Bytes margins_;
   std::set<Slot> full_;
+  std::map<Range, Slot> waiting_copies_;
   std::uint64_t too_little_ = UINT64_MAX;
 };
 

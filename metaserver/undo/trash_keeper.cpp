@@ -232,8 +232,7 @@ Result<bool> TrashKeeper::frees_space(const InodeRecord& file, const RingState& 
   const protocol::Attributes& attributes = file.attributes;
   // Whoever still writes it may fill any of its dataservers.
   const std::uint64_t size = size_is_unsure(file) ? kFileSizeMax : attributes.size;
-  const std::multimap<Range, Slot>& targets = holders_.waits().targets;
-  const SpaceWanted::Bytes taken = SpaceWanted::taken_by(attributes.layout, size, *ring.lists, targets);
+  const SpaceWanted::Bytes taken = wanted.taken_by(attributes.layout, size, *ring.lists);
   if (std::ranges::none_of(taken, [&](const auto& on) { return wanted.lacking().contains(on.first); })) return false;
   // It may have had a name when its older entries were passed.
   if (file.trash_count > 1) {
@@ -252,7 +251,7 @@ Result<bool> TrashKeeper::frees_space(const InodeRecord& file, const RingState& 
   const bool is_guess = size_is_unsure(file) || protocol::may_have_holes(attributes.mode) ||
                         std::ranges::any_of(references, [](std::uint64_t count) { return count > 1; });
   if (is_guess) freed.doubt = doubt_;
-  for (const auto& [slot, most] : SpaceWanted::taken_by(attributes.layout, attributes.size, *ring.lists, targets)) {
+  for (const auto& [slot, most] : wanted.taken_by(attributes.layout, attributes.size, *ring.lists)) {
     // A write that waits has time for one wrong guess only.
     if (is_guess && (!wanted.lacking().contains(slot) || (doubt_ > 1 && wanted.is_full(slot)))) continue;
     const double bytes = is_guess ? std::min(most, wanted.margin(slot)) / doubt_ : most;

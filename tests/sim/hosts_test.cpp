@@ -445,7 +445,7 @@ TEST_CASE("the files that wait for a dead dataserver get the room that its delet
   SimDisk& target = cluster.data(2).disk();
   const Placement::Disk room = cluster.placement().disks.at(2);
   target.set_capacity(target.capacity() - room.free + room.room / 32 + (32U << 10));
-  REQUIRE(hosts.world.run_until([&] { return cluster.lists().ranges_of(3).empty(); }, 180s));
+  REQUIRE(hosts.world.run_until([&] { return cluster.lists().ranges_of(3).empty(); }, 600s));
   const InodeNumber inode = run(hosts.world, find_path(files, kept))->inode;
   CHECK((run(hosts.world, content_of_inode(files, inode)).value() == std::string(16U << 10, 'x')));
 }

@@ -215,6 +215,20 @@ TEST_CASE("a repair onto another host asks for room, but only after the delay", 
   CHECK_FALSE(model.waits().requests.empty());
 }
 
+TEST_CASE("a drain does not ask a full disk for room while the disk that has the room reboots", "[hosts]") {
+  ClusterModel model(hosts_with(3, {600}), {.copy_count = 2, .write_min = 1});
+  fill_to(model, 0.5);
+  for (ClusterModel::Server& server : model.servers) server.size = server.used;
+  model.add({.host = "h3", .size = 600 * kMiB});
+  switch_host(model, "h3", false);
+  model.run(10);
+  model.ring.leaving[0] = {.heir = LeavingRecord::kAnybodyAtOnce};
+  model.run(60);
+  CHECK(model.waits().requests.empty());
+  model.run(kUntilReplaced);
+  CHECK_FALSE(model.waits().requests.empty());
+}
+
 TEST_CASE("after a disk has died, a file can grow by most of what df shows", "[hosts]") {
   ClusterModel model(hosts_with(3, {600, 600}), {.copy_count = 3, .write_min = 2});
   fill_to(model, 0.6);

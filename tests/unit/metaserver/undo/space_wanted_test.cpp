@@ -113,6 +113,21 @@ TEST_CASE_METHOD(LargeDisks, "a waiting copy purges the trash only if that makes
   CHECK(lack(0, demand) == 0);
 }
 
+TEST_CASE_METHOD(LargeDisks, "deleted files count for a waiting copy only if a purge can make it fit", "[trash]") {
+  const auto frees_space_on_target = [&](double percent, double percent_copied) {
+    hold({0, 1, 2});
+    fill(percent);
+    const RoomWanted copy{.bytes = percent_copied * kPercent, .range = Range{0}};
+    const SpaceWanted wanted(DiskUse(ring, watch), watch, {.requests = {{2, copy}}, .trash_part = 0.2});
+    REQUIRE(wanted.lacking().contains(2));
+    hold({0, 1});
+    return wanted.taken_by(Layout{.ring = 1, .slot_count = 3}, 512, *ring.lists).contains(2);
+  };
+  CHECK(frees_space_on_target(90, 15));
+  // This copy would not fit even without the trash, so only the writes lack space.
+  CHECK_FALSE(frees_space_on_target(99.9, 500));
+}
+
 TEST_CASE_METHOD(LargeDisks, "a waiting copy does not purge again what compaction is about to free", "[trash]") {
   const SpaceWanted::Demand demand{.requests = {{0, {.bytes = 4 * kPercent, .part_kept = 0.03}}}, .trash_part = 0.2};
   fill(94, 4);
