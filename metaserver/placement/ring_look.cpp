@@ -303,7 +303,7 @@ void RingLook::note_wait(const HolderList& list, Slot leaver, Purpose purpose) {
     if (is_stopgap(list, leaver, slot, purpose)) {
       is_at_limit = is_at_limit || (is_well(slot) && lack > 0);
     } else if (topology.keeps_hosts(list, exchanged(list, leaver, slot))) {
-      if (lack <= 0) return;  // the dataserver is only busy, or about to be back
+      if (lack <= 0 || !watch.view(slot).last) return;  // it is only busy, or may soon be back with room
       if (is_well(slot) && (!nearest || lack < disks.lack(nearest->first, nearest->second))) nearest = {slot, room};
     }
   }

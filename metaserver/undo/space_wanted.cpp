@@ -58,7 +58,8 @@ auto lack_of_copies(const DiskUse& use, Slot slot, double dead, const SpaceWante
   for (auto [request, end] = demand.requests.equal_range(slot); request != end; ++request) {
     const double lack = use.lack(slot, request->second) - coming;
     const double in_trash = (use.used(slot) + request->second.bytes) * demand.trash_part * kTrashUnevenness;
-    if (lack <= in_trash && lack > most.first) most = {lack, request->second.range};
+    const bool can_shrink_to_fit = lack <= request->second.bytes;
+    if (lack <= in_trash && lack > most.first) most = {lack, can_shrink_to_fit ? request->second.range : std::nullopt};
   }
   return most;
 }

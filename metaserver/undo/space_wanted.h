@@ -32,6 +32,7 @@ class SpaceWanted {
 
   /// Lists only the dataservers that lack space.
   const Bytes& lacking() const { return lacking_; }
+  const std::map<Range, Slot>& waiting_copies() const { return waiting_copies_; }
   /// Whether writes may be waiting for space on this dataserver.
   bool is_full(Slot slot) const { return full_.contains(slot); }
   /// Returns how many bytes the dataserver should have free. Requires: it has lacked space.

@@ -272,6 +272,7 @@ Task<Result<bool>> TrashKeeper::make_room() {
   MENDFS_CO_TRY(const SharedRing ring, leading_.map.state());
   MENDFS_CO_TRY(SpaceWanted wanted, space_wanted(*ring));
   if (std::exchange(passed_lists_, ring->lists->newest()) != ring->lists->newest()) passed_.clear();
+  if (std::exchange(passed_copies_, wanted.waiting_copies()) != wanted.waiting_copies()) passed_.clear();
   if (wanted.lacking().empty()) co_return false;
   const Time now = leading_.loop.now();
   const bool may_wait = now < shares_.begin(now) + kSharesAwaitedIfFull || !wanted.is_any_full();

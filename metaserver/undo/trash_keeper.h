@@ -88,6 +88,7 @@ class TrashKeeper {
   /// holders with this number.
   std::map<std::tuple<std::uint32_t, std::uint64_t, Slot>, std::uint64_t> passed_;
   std::uint64_t passed_lists_ = 0;
+  std::map<Range, Slot> passed_copies_;
   Time passed_at_{};
   bool has_passed_too_many_ = false;
   /// No entry of that owner up to this one can go because there are too many.

@@ -221,6 +221,8 @@ TEST_CASE("a drain does not ask a full disk for room while the disk that has the
   for (ClusterModel::Server& server : model.servers) server.size = server.used;
   model.add({.host = "h3", .size = 600 * kMiB});
   switch_host(model, "h3", false);
+  const bool has_new_leader = GENERATE(false, true);
+  if (has_new_leader) model.watch = RingWatch(model.servers.size(), model.now);
   model.run(10);
   model.ring.leaving[0] = {.heir = LeavingRecord::kAnybodyAtOnce};
   model.run(60);

@@ -117,13 +117,15 @@ TEST_CASE_METHOD(LargeDisks, "deleted files count for a waiting copy only if a p
   const auto frees_space_on_target = [&](double percent, double percent_copied) {
     hold({0, 1, 2});
     fill(percent);
-    const RoomWanted copy{.bytes = percent_copied * kPercent, .range = Range{0}};
+    const RoomWanted copy{.bytes = percent_copied * kPercent, .part_kept = 0.03, .range = Range{0}};
     const SpaceWanted wanted(DiskUse(ring, watch), watch, {.requests = {{2, copy}}, .trash_part = 0.2});
     REQUIRE(wanted.lacking().contains(2));
     hold({0, 1});
     return wanted.taken_by(Layout{.ring = 1, .slot_count = 3}, 512, *ring.lists).contains(2);
   };
   CHECK(frees_space_on_target(90, 15));
+  // The disk would lack room even for an empty copy.
+  CHECK_FALSE(frees_space_on_target(98, 5));
   // This copy would not fit even without the trash, so only the writes lack space.
   CHECK_FALSE(frees_space_on_target(99.9, 500));
 }
