@@ -4,6 +4,7 @@ import os
 import re
 import signal
 import subprocess
+import time
 
 import cluster
 from cluster import Scenario, eventually
@@ -13,6 +14,7 @@ from processes import DEADLINE, Process
 
 DURABLE = ("--appendonly", "yes", "--appendfsync", "always")
 SLOW_REWRITES = "CONFIG SET rdb-key-save-delay 100000000"
+UNUSED_STRIPE_SETS_END_WITHIN = 12  # seconds
 OFF_AND_ON = ("CONFIG SET appendonly no", "CONFIG SET appendonly yes")
 WRITER = """
 import subprocess
@@ -213,6 +215,8 @@ class InRedis(Scenario):
         redis.ask("SETRANGE", "ballast", 16 * MIB, "x")
         fill(file)
         self.assertGreater(file.stat().st_size, 8 * MIB)
+        # A dataserver cannot record the end of a stripe set in a full Redis, and serves no reads until it has.
+        time.sleep(UNUSED_STRIPE_SETS_END_WITHIN)
         self.system.dataserver(1).kill()
         redis.ask("CONFIG", "SET", "maxmemory", "8mb")
         self.assertTrue(is_filled(self.system.mount().path / "file"))
