@@ -176,6 +176,33 @@ TEST_CASE("a restore finds a dead writer's gap while a dataserver is too full to
   CHECK(run(scenario.world, find_path(*scenario.mount(cluster.new_client()), "/file"))->size == kRecordSize);
 }
 
+TEST_CASE("a dead writer's file is cloned only after all its dataservers have told its size", "[dead_writer]") {
+  DeadWriter scenario;
+  Cluster& cluster = scenario.cluster;
+  scenario.write_at(0, record('a'));
+  REQUIRE(scenario.sync().ok());
+  cluster.data(0).kill();
+  scenario.filesystem.reset();
+  const Time died = scenario.world.now();
+  scenario.world.run_for(60s);
+
+  scenario.filesystem = scenario.mount(cluster.new_client());
+  client::Filesystem& other = *scenario.filesystem;
+  const InodeNumber inode = run(scenario.world, other.lookup(kRootInode, "file"))->inode;
+  const Result<client::Opened> source = run(scenario.world, other.open(inode, client::OpenFlags()));
+  REQUIRE(source.ok());
+  CHECK(source->is_written_elsewhere);
+  const client::HandleId target = scenario.make("clone");
+  const Result<void> refused = run(scenario.world, other.clone(*other.offer(source->handle), target));
+  REQUIRE(refused.code() == ErrorCode::Busy);
+  CHECK_THAT(refused.error().message, Catch::Contains("open for writing"));
+
+  cluster.start(cluster.data(0));
+  REQUIRE(scenario.world.run_until([&] { return cluster.is_recovered(scenario.machine.name(), died); }, 60s));
+  REQUIRE(run(scenario.world, other.clone(*other.offer(source->handle), target)).ok());
+  CHECK(scenario.read("clone") == record('a'));
+}
+
 TEST_CASE("a file with gaps that was synced or closed keeps its size when its writer dies", "[dead_writer]") {
   // Less than a page is no hole.
   const std::size_t gap = GENERATE(std::size_t{1500}, std::size_t{100'000});

@@ -17,7 +17,14 @@ Task<bool> FileWorker::clone(std::size_t source) {
     co_return is_good;
 
   begin("cloning " + file.name);
-  const Result<client::Opened> opened = co_await filesystem_.open_found(file.inode, client::OpenFlags());
+  Result<client::Opened> opened = co_await filesystem_.open_found(file.inode, client::OpenFlags());
+  // specification/undo.md: "counts as open for writing until its size has been recovered". A host that was lost for
+  // good delays that beyond the end of the faults, when no refusal is excused any more, so the user waits.
+  while (opened.ok() && opened->is_written_elsewhere && journal_.troubled_until < doing_since_) {
+    filesystem_.release(opened->handle);
+    co_await sleep_for(loop_, std::chrono::milliseconds(200));
+    opened = co_await filesystem_.open_found(file.inode, client::OpenFlags());
+  }
   if (!opened.ok()) co_return failed(mine_[source], "open", opened.error());
   filesystem_.release(mine_[source].handle);
   file.is_cloned = true;
