@@ -331,7 +331,8 @@ TEST_CASE("a dataserver without a free byte catches up after a power cut, once f
   protocol::RemoveRequest removal;
   removal.parent = kRootInode;
   removal.name = "old";
-  REQUIRE(run(hosts.world, hosts.filesystem->remove(removal)).ok());
+  SECTION("they are deleted") { REQUIRE(run(hosts.world, hosts.filesystem->remove(removal)).ok()); }
+  SECTION("or its disk grows") { cluster.grow_disks(); }
   CHECK(hosts.world.run_until([&] { return cluster.healthy(); }, 120s));
 }
 

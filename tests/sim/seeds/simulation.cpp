@@ -507,9 +507,22 @@ class Run {
     scope.spawn(detail::keep_end(with_mount(cluster_.new_client(), job), &done));
     // The job may give commands, which move the deadline.
     while (!world_.run_until([&] { return done || !journal_.failure.empty(); }, patience() + kAuditSpeaksWithin)) {
-      if (relieve_a_spare() || has_waited_for_reservations()) begin_settling();
+      if (relieve_a_spare() || has_waited_for_reservations() || grow_disks_for_snapshotter()) begin_settling();
       if (patience() <= -kAuditSpeaksWithin) journal_.fail(fmt::format("{} is stuck: {}", what, describe()));
     }
+  }
+
+  /// Snapshots are deleted only after their keeper has checked them, and until then deleted files free nothing. That
+  /// keeper may be reading a block whose replicas wait for this very space. specification/faults.md: "the dataserver
+  /// stays behind until files are deleted or it gets a larger disk".
+  bool grow_disks_for_snapshotter() {
+    const bool is_held_up =
+        shape_.is_full && snapshotter_ && !snapshotter_->is_done() && cluster_.has_too_full_holder();
+    if (has_grown_ || patience() > -kAuditSpeaksWithin || !journal_.excuse(is_held_up, "the disks had to grow"))
+      return false;
+    has_grown_ = true;
+    cluster_.grow_disks();
+    return true;
   }
 
   /// specification/faults.md: "The leader reserves these dataservers for 30 s, and a new leader must wait until that
