@@ -9,9 +9,6 @@ import shlex
 import shutil
 import subprocess
 import tempfile
-from collections.abc import Iterator
-
-BATCH_SIZE = 40
 
 
 def findings_of(command: list[str], root: pathlib.Path) -> list[str]:
@@ -39,7 +36,7 @@ def compiler_flags(database: pathlib.Path) -> list[str]:
     return ["-std=c++23", f"--gcc-install-dir={gcc_folder()}", *flags]
 
 
-def batches(files: list[str], depth: int | None = None) -> Iterator[list[str]]:
+def batches(files: list[str], depth: int | None = None) -> list[list[str]]:
     """Most of the time goes into headers, so the files of a folder are read together. Programs stand alone.
 
     With `depth`, so are all files whose paths begin with so many same folders, not counting tests/unit.
@@ -51,9 +48,8 @@ def batches(files: list[str], depth: int | None = None) -> Iterator[list[str]]:
         if depth is not None:
             folder = folder[:depth + 2 * name.startswith("tests/unit/") + name.startswith("tests/sim/")]
         folders.setdefault((name,) if is_program else folder, []).append(name)
-    for names in folders.values():
-        for first in range(0, len(names), BATCH_SIZE):
-            yield names[first:first + BATCH_SIZE]
+    # The largest batch goes first, so that the cores finish together.
+    return sorted(folders.values(), key=len, reverse=True)
 
 
 def tidy(files: list[str], root: pathlib.Path) -> list[str]:
@@ -62,6 +58,7 @@ def tidy(files: list[str], root: pathlib.Path) -> list[str]:
     if not database.exists():
         return ["build/compile_commands.json is missing; run scripts/build"]
     flags = compiler_flags(database)
+    os.environ["GLIBC_TUNABLES"] = "glibc.malloc.hugetlb=1"  # with huge pages for its heap, clang takes a fifth less time
 
     def check(batch: list[str]) -> list[str]:
         with tempfile.NamedTemporaryFile("w", suffix=".cpp") as unit:
@@ -73,6 +70,6 @@ def tidy(files: list[str], root: pathlib.Path) -> list[str]:
 
     with concurrent.futures.ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
         # Files of different folders may use one name for two things. So only a folder by itself can be blamed.
-        large = list(batches(files, depth=1))
+        large = batches(files, depth=1)
         suspects = [name for batch, lines in zip(large, pool.map(check, large)) if lines for name in batch]
         return [line for lines in pool.map(check, batches(suspects)) for line in lines]
