@@ -12,7 +12,8 @@ set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
-set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "-O2 -g1")
+set(MENDFS_OPTIMISE -O2 CACHE STRING "The optimisation level of the release preset and of the fuzz targets")
+set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "${MENDFS_OPTIMISE} -g1")
 
 # The compiler's run-time libraries are newer than Debian's, so the programs use private copies, in the build folder as
 # well as when they are installed. They then run on machines that do not have the compiler.
