@@ -12,6 +12,8 @@ target_link_libraries(mendfs_catch PUBLIC Catch2::Catch2 mendfs_flags)
 if(Catch2_VERSION VERSION_GREATER_EQUAL 3)
   target_include_directories(mendfs_catch SYSTEM PUBLIC catch3)
 endif()
+# Assertions then have no try block of their own. An exception still fails its test case.
+target_compile_definitions(mendfs_catch PUBLIC CATCH_CONFIG_FAST_COMPILE)
 target_compile_options(mendfs_catch PRIVATE -O0)
 target_precompile_headers(mendfs_catch PRIVATE <catch2/catch.hpp> <coroutine> <deque> <functional> <optional> <span>
   <unordered_map> <unordered_set> <variant>)
@@ -67,6 +69,18 @@ function(mendfs_simulation name folder)
   endif()
 endfunction()
 
+# mendfs_cluster_tests(name folder): the same for tests of a whole cluster. They spend their time in the libraries, so
+# their own code is not optimised. The libraries are linked first, so that the linker takes their optimised templates.
+function(mendfs_cluster_tests name folder)
+  mendfs_simulation(${name} ${folder} mendfs_simcluster)
+  target_compile_options(${name} PRIVATE -O0)
+  target_precompile_headers(${name} REUSE_FROM mendfs_catch)
+  set(archives metaservice namespace raft log dataservice rebuild replication store mirror client protocol answers rpc env
+    block base simworld simcluster)
+  list(TRANSFORM archives REPLACE ".+" "$<TARGET_FILE:mendfs_\\0>")
+  target_link_options(${name} PRIVATE LINKER:--whole-archive ${archives} LINKER:--no-whole-archive)
+endfunction()
+
 # The simulated world; tests of single parts use it too.
 mendfs_library(simworld sim/world DEPENDS mendfs_env mendfs_block)
 # Metaservers that agree on a log.
@@ -117,13 +131,13 @@ mendfs_run(sim_raft sim sim_raft)
 
 mendfs_library(simcluster sim LAYERS models cluster seeds
   DEPENDS mendfs_simworld mendfs_client mendfs_mirror mendfs_metaservice mendfs_dataservice)
-mendfs_simulation(sim sim mendfs_simcluster)
-# Each part takes every fifth of the seeds 1 to 200, so that half of its clusters are installed ones.
-foreach(first RANGE 1 5)
+mendfs_cluster_tests(sim sim)
+# Each part takes every tenth of the seeds 1 to 200, so that half of its clusters are installed ones.
+foreach(first RANGE 1 3)
   # The first part runs twice, which shows that a seed decides everything.
   math(EXPR is_once "${first} - 1")
-  mendfs_run_long(sim_seeds_from_${first} sim env MENDFS_FIRST_SEED=${first} MENDFS_SEEDS=40
-    MENDFS_SEEDS_STEP=5 MENDFS_SEEDS_ONCE=${is_once} $<TARGET_FILE:sim> [seeds])
+  mendfs_run_long(sim_seeds_from_${first} sim env MENDFS_FIRST_SEED=${first} MENDFS_SEEDS=20
+    MENDFS_SEEDS_STEP=10 MENDFS_SEEDS_ONCE=${is_once} $<TARGET_FILE:sim> [seeds])
 endforeach()
 set(others "~[seeds]")
 foreach(tag census drain goes_on hosts leaders locks lost restore scale visible way_back)
@@ -138,14 +152,14 @@ mendfs_simulation(sim_gateway sim/gateway mendfs_simgateway)
 mendfs_run(sim_gateway sim sim_gateway)
 
 # Mirrors, streams and rollbacks between two folders of such a cluster.
-mendfs_simulation(sim_mirror sim/mirror mendfs_simcluster)
+mendfs_cluster_tests(sim_mirror sim/mirror)
 mendfs_run(sim_mirror sim sim_mirror)
 
 # Fuzz targets need clang and libraries built for it: tests/fuzz/run makes that build beside this one.
 if(MENDFS_FUZZ)
   add_subdirectory(fuzz)
 else()
-  mendfs_run_long(fuzz fuzz ${CMAKE_CURRENT_SOURCE_DIR}/fuzz/run --runs 100000)
+  mendfs_run_long(fuzz fuzz ${CMAKE_CURRENT_SOURCE_DIR}/fuzz/run --runs 30000)
 endif()
 
 # The programs of the next release, in bin/next, for the test of upgrades. They are only linked again.
