@@ -27,6 +27,7 @@ def eventually(condition, what, deadline=DEADLINE):
     end = time.monotonic() + deadline
     last = None
     while True:
+        asked = time.monotonic()
         try:
             value = condition()
             if value:
@@ -36,7 +37,8 @@ def eventually(condition, what, deadline=DEADLINE):
             last = error
         if time.monotonic() > end:
             raise AssertionError(f"not within {deadline:g} s: {what} (last: {last!r})")
-        time.sleep(0.02)
+        # A costly condition must not take the processor from the servers that it waits for.
+        time.sleep(min(0.02 + 2 * (time.monotonic() - asked), 0.25))
 
 
 def die_with_parent():
