@@ -14,6 +14,10 @@ set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 set(MENDFS_OPTIMISE -O2 CACHE STRING "The optimisation level of the release preset and of the fuzz targets")
 set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "${MENDFS_OPTIMISE} -g1")
+# Without line tables, the programs have the same code and compile sooner. The fuzzers need them for their reports.
+if(DEFINED ENV{MENDFS_NO_LINE_TABLES} AND NOT MENDFS_FUZZ)
+  add_compile_options(-g0)
+endif()
 
 # The compiler's run-time libraries are newer than Debian's, so the programs use private copies, in the build folder as
 # well as when they are installed. They then run on machines that do not have the compiler.
