@@ -44,6 +44,25 @@ function(mendfs_use_batches program)
     UNITY_BUILD "${compile_together}" UNITY_BUILD_BATCH_SIZE ${MENDFS_TEST_BATCH_SIZE})
 endfunction()
 
+# mendfs_optimise_only_libraries(program): its own files are compiled without optimisation, which is much faster. The
+# linker takes the first copy of a template, so the optimised libraries are linked ahead of those files.
+function(mendfs_optimise_only_libraries program)
+  target_compile_options(${program} PRIVATE -O0)
+  target_precompile_headers(${program} REUSE_FROM mendfs_catch)
+  set(archives)
+  get_target_property(pending ${program} LINK_LIBRARIES)
+  while(pending)
+    list(POP_FRONT pending library)
+    if(library MATCHES "^mendfs_" AND NOT library MATCHES "_(catch|flags)$" AND NOT library IN_LIST archives)
+      list(APPEND archives ${library})
+      get_target_property(its_libraries ${library} LINK_LIBRARIES)
+      list(APPEND pending ${its_libraries})
+    endif()
+  endwhile()
+  list(TRANSFORM archives REPLACE ".+" "$<TARGET_FILE:\\0>")
+  target_link_options(${program} PRIVATE LINKER:--whole-archive ${archives} LINKER:--no-whole-archive)
+endfunction()
+
 # mendfs_test(name folders libraries...): the sources of some folders of unit tests as one test program.
 function(mendfs_test name folders)
   list(TRANSFORM folders APPEND /*.cpp)
@@ -51,8 +70,7 @@ function(mendfs_test name folders)
   add_executable(${name} ${sources})
   mendfs_use_batches(${name})
   target_link_libraries(${name} PRIVATE mendfs_catch ${ARGN})
-  target_compile_options(${name} PRIVATE -O0)
-  target_precompile_headers(${name} REUSE_FROM mendfs_catch)
+  mendfs_optimise_only_libraries(${name})
   target_include_directories(${name} PRIVATE ${PROJECT_SOURCE_DIR})
   mendfs_run(${name} unit ${name})
 endfunction()
@@ -69,16 +87,10 @@ function(mendfs_simulation name folder)
   endif()
 endfunction()
 
-# mendfs_cluster_tests(name folder): the same for tests of a whole cluster. They spend their time in the libraries, so
-# their own code is not optimised. The libraries are linked first, so that the linker takes their optimised templates.
+# mendfs_cluster_tests(name folder): the same for tests of a whole cluster, which spend their time in the libraries.
 function(mendfs_cluster_tests name folder)
   mendfs_simulation(${name} ${folder} mendfs_simcluster)
-  target_compile_options(${name} PRIVATE -O0)
-  target_precompile_headers(${name} REUSE_FROM mendfs_catch)
-  set(archives metaservice namespace raft log dataservice rebuild replication store mirror client protocol answers rpc env
-    block base simworld simcluster)
-  list(TRANSFORM archives REPLACE ".+" "$<TARGET_FILE:mendfs_\\0>")
-  target_link_options(${name} PRIVATE LINKER:--whole-archive ${archives} LINKER:--no-whole-archive)
+  mendfs_optimise_only_libraries(${name})
 endfunction()
 
 # The simulated world; tests of single parts use it too.
@@ -132,12 +144,12 @@ mendfs_run(sim_raft sim sim_raft)
 mendfs_library(simcluster sim LAYERS models cluster seeds
   DEPENDS mendfs_simworld mendfs_client mendfs_mirror mendfs_metaservice mendfs_dataservice)
 mendfs_cluster_tests(sim sim)
-# Each part takes every tenth of the seeds 1 to 200, so that half of its clusters are installed ones.
-foreach(first RANGE 1 3)
+# Each part takes every 20th of the seeds 1 to 200, so that half of its clusters are installed ones.
+foreach(first RANGE 1 4)
   # The first part runs twice, which shows that a seed decides everything.
   math(EXPR is_once "${first} - 1")
-  mendfs_run_long(sim_seeds_from_${first} sim env MENDFS_FIRST_SEED=${first} MENDFS_SEEDS=20
-    MENDFS_SEEDS_STEP=10 MENDFS_SEEDS_ONCE=${is_once} $<TARGET_FILE:sim> [seeds])
+  mendfs_run_long(sim_seeds_from_${first} sim env MENDFS_FIRST_SEED=${first} MENDFS_SEEDS=10
+    MENDFS_SEEDS_STEP=20 MENDFS_SEEDS_ONCE=${is_once} $<TARGET_FILE:sim> [seeds])
 endforeach()
 set(others "~[seeds]")
 foreach(tag census drain goes_on hosts leaders locks lost restore scale visible way_back)

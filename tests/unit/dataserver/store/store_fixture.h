@@ -2,6 +2,7 @@
 #pragma once
 
 #include <catch2/catch.hpp>
+#include <cstring>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -22,7 +23,11 @@ inline Layout layout_of(std::uint32_t slot_count) { return test_layout(slot_coun
 inline Buffer filled(std::size_t size, std::uint64_t seed) {
   Buffer buffer = Buffer::allocate(size);
   sim::SimRandom random(seed);
-  for (std::byte& byte : buffer.writable()) byte = static_cast<std::byte>(random.next());
+  std::byte* const bytes = buffer.writable().data();
+  for (std::size_t at = 0; at < size; at += sizeof(std::uint64_t)) {
+    const std::uint64_t word = random.next();
+    std::memcpy(bytes + at, &word, size - at < sizeof word ? size - at : sizeof word);
+  }
   return buffer;
 }
 
