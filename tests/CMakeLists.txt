@@ -144,13 +144,12 @@ mendfs_run(sim_raft sim sim_raft)
 mendfs_library(simcluster sim LAYERS models cluster seeds
   DEPENDS mendfs_simworld mendfs_client mendfs_mirror mendfs_metaservice mendfs_dataservice)
 mendfs_cluster_tests(sim sim)
-# Each part takes every 20th of the seeds 1 to 200, so that half of its clusters are installed ones.
-foreach(first RANGE 1 4)
-  # The first part runs twice, which shows that a seed decides everything.
-  math(EXPR is_once "${first} - 1")
-  mendfs_run_long(sim_seeds_from_${first} sim env MENDFS_FIRST_SEED=${first} MENDFS_SEEDS=10
-    MENDFS_SEEDS_STEP=20 MENDFS_SEEDS_ONCE=${is_once} $<TARGET_FILE:sim> [seeds])
-endforeach()
+# Both parts spread over the seeds 1 to 200, so that half of their clusters are installed ones. The first part runs twice,
+# which shows that a seed decides everything. The second part is large enough for the bounds on excuses to matter.
+mendfs_run_long(sim_seeds_from_1 sim env MENDFS_FIRST_SEED=1 MENDFS_SEEDS=10 MENDFS_SEEDS_STEP=20 MENDFS_SEEDS_ONCE=0
+  $<TARGET_FILE:sim> [seeds])
+mendfs_run_long(sim_seeds_from_2 sim env MENDFS_FIRST_SEED=2 MENDFS_SEEDS=40 MENDFS_SEEDS_STEP=5 MENDFS_SEEDS_ONCE=1
+  $<TARGET_FILE:sim> [seeds])
 set(others "~[seeds]")
 foreach(tag census drain goes_on hosts leaders locks lost restore scale visible way_back)
   mendfs_run(sim_${tag} sim sim [${tag}])
